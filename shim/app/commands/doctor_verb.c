@@ -46,6 +46,8 @@ static void look(struct doctor *doctor)
 static void print_text(const struct findings *findings)
 {
 	static const char *const marks[] = {[FINDING_OK] = "ok     ",
+					    [FINDING_NOTE] = "note   ",
+					    [FINDING_UNKNOWN] = "unknown",
 					    [FINDING_WARNING] = "WARNING",
 					    [FINDING_WRONG] = "ERROR  "};
 

@@ -55,7 +55,16 @@ const struct command server_commands[] = {
 				    "Also write a support bundle to this new .tar.gz file. It"
 				    " contains the configuration, the log, metrics and facts about"
 				    " the machine, but no keys or stored values.",
-				    .kind = FLAG_PATH)),
+				    .kind = FLAG_PATH),
+			       FLAG("--site", "NAME",
+				    "At a hub, print the findings that the machines of this site"
+				    " have reported."),
+			       SWITCH("--record",
+				      "Run only the checks that write nothing to the disk, and save"
+				      " lasting findings in /run/kedge-check for the server and for"
+				      " --send. kedge-check.timer does this regularly."),
+			       SWITCH("--send", "Send the recorded findings to the hub if they have"
+						" changed.")),
 		.traits = TAKES_SERVE_FLAGS | CHECKS_SERVE_FLAGS | REPORTS,
 		.run = doctor_run,
 	},

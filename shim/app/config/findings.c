@@ -10,6 +10,8 @@
 
 static const char *const level_words[] = {
 	[FINDING_OK] = "ok",
+	[FINDING_NOTE] = "note",
+	[FINDING_UNKNOWN] = "unknown",
 	[FINDING_WARNING] = "warning",
 	[FINDING_WRONG] = "wrong",
 };
@@ -23,6 +25,7 @@ void findings_fini(struct findings *findings)
 		free((char *)finding->subject);
 		free((char *)finding->text);
 		free((char *)finding->mend);
+		free((char *)finding->alert);
 	}
 	free(findings->list);
 	*findings = (struct findings){0};
@@ -51,6 +54,8 @@ void findings_add(struct findings *findings, const struct finding *finding)
 		.subject = copy_of(finding->subject),
 		.text = copy_of(finding->text),
 		.mend = copy_of(finding->mend),
+		.alert = copy_of(finding->alert),
+		.grace_s = finding->grace_s,
 	};
 }
 
@@ -66,6 +71,19 @@ void findings_say(struct findings *findings, enum finding_level level, const cha
 	findings_add(
 		findings,
 		&(struct finding){.level = level, .subject = subject, .text = text, .mend = mend});
+}
+
+void findings_report(struct findings *findings, const struct finding *kind, const char *format, ...)
+{
+	struct finding finding = *kind;
+	char text[1024];
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	finding.text = text;
+	findings_add(findings, &finding);
 }
 
 char *findings_command(const char *before, const char *path, const char *after)
@@ -123,6 +141,7 @@ void findings_out(const struct findings *findings, const char *name, struct out 
 		out_text(out, "subject", finding->subject);
 		out_text(out, "text", finding->text);
 		out_text(out, "mend", finding->mend);
+		out_text(out, "alert", finding->alert);
 		out_end(out);
 	}
 	out_end(out);

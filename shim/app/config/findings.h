@@ -20,7 +20,8 @@
 
 #define FINDINGS_MAX 1000
 
-enum finding_level { FINDING_OK, FINDING_WARNING, FINDING_WRONG };
+/* FINDING_UNKNOWN is the result of a check that could not run. */
+enum finding_level { FINDING_OK, FINDING_NOTE, FINDING_UNKNOWN, FINDING_WARNING, FINDING_WRONG };
 
 struct finding {
 	enum finding_level level;
@@ -28,6 +29,8 @@ struct finding {
 	const char *subject;
 	const char *text;
 	const char *mend;
+	const char *alert; /* the name in the table of problems, or NULL */
+	int grace_s;	   /* how long it must last before `kedge doctor --record` reports it */
 };
 
 struct findings {
@@ -42,6 +45,9 @@ void findings_add(struct findings *findings, const struct finding *finding);
 /* With a text that is formatted. */
 void findings_say(struct findings *findings, enum finding_level level, const char *subject,
 		  const char *mend, const char *format, ...) __attribute__((format(printf, 5, 6)));
+/* Adds a copy of `kind` with a formatted text. */
+void findings_report(struct findings *findings, const struct finding *kind, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
 
 /* A mend that is a command: the path is one word of it, whatever it holds.  On the heap; NULL: no
  * memory. */
