@@ -3,16 +3,14 @@
 
 #include "shim/base/log.h"
 #include "shim/base/version.h"
+#include "shim/net/query.h"
 #include "shim/rpc/access.h"
 #include "shim/rpc/redirect.h"
 #include "shim/rpc/rpc.h"
 
 #include <assert.h>
 #include <inttypes.h>
-#include <openssl/crypto.h>
 #include <stdio.h>
-
-#define PARAMETER_BYTES 256 /* of a name or value in a query; longer ones match nothing we know */
 
 static const char text_plain[] = "text/plain; charset=utf-8";
 static const char text_metrics[] = "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
@@ -64,57 +62,6 @@ static bool is_get(struct exchange *exchange)
 		return true;
 	exchange->reply->allow = "GET";
 	set_error(exchange, 405, "Method Not Allowed");
-	return false;
-}
-
-/* Undoes percent-encoding; false where it is wrong or the text too long. */
-static bool decode(const char *text, size_t size, bool plus_is_space, char out[PARAMETER_BYTES])
-{
-	size_t used = 0;
-
-	for (size_t i = 0; i < size; i++) {
-		char c = text[i];
-
-		if (c == '%') {
-			int high =
-				i + 1 < size ? OPENSSL_hexchar2int((unsigned char)text[i + 1]) : -1;
-			int low =
-				i + 2 < size ? OPENSSL_hexchar2int((unsigned char)text[i + 2]) : -1;
-
-			if (high < 0 || low < 0)
-				return false;
-			c = (char)(high * 16 + low);
-			i += 2;
-		} else if (c == '+' && plus_is_space) {
-			c = ' ';
-		}
-		if (used == PARAMETER_BYTES - 1 || !c)
-			return false;
-		out[used++] = c;
-	}
-	out[used] = 0;
-	return true;
-}
-
-/* Whether the query has the parameter, with the value (NULL: any); broken parts are skipped, as Go
- * skips them. */
-static bool query_has(const char *query, const char *name, const char *value)
-{
-	char key[PARAMETER_BYTES];
-	char word[PARAMETER_BYTES];
-
-	while (*query) {
-		size_t size = strcspn(query, "&");
-		const char *equals = memchr(query, '=', size);
-		size_t key_size = equals ? (size_t)(equals - query) : size;
-		const char *rest = equals ? equals + 1 : query + size;
-		bool is_sound = !memchr(query, ';', size) && decode(query, key_size, true, key) &&
-				decode(rest, size - (size_t)(rest - query), true, word);
-
-		if (size && is_sound && !strcmp(key, name) && (!value || !strcmp(word, value)))
-			return true;
-		query += size + (query[size] == '&');
-	}
 	return false;
 }
 
@@ -392,7 +339,7 @@ static void serve_path(struct exchange *exchange)
 	const struct http_request *request = exchange->request;
 	char path[PARAMETER_BYTES];
 
-	if (!decode(request->path, strlen(request->path), false, path))
+	if (!query_decode(request->path, strlen(request->path), false, path))
 		path[0] = 0;
 	/* A browser's question before it asks; on the client port any path will do. */
 	if (!request->on_http_url && !strcmp(request->method, "OPTIONS"))
@@ -418,7 +365,7 @@ bool http_endpoints_ask_writer(const struct http_request *request)
 	char path[PARAMETER_BYTES];
 
 	if (strcmp(request->method, "GET") != 0 ||
-	    !decode(request->path, strlen(request->path), false, path))
+	    !query_decode(request->path, strlen(request->path), false, path))
 		return false;
 	if (!strcmp(path, "/health"))
 		return !query_has(request->query, "serializable", "true");
