@@ -109,14 +109,27 @@ void install_remove_spare(const char *data_dir)
 
 /* --- replacing -------------------------------------------------------------------------------- */
 
+static enum err put_notice(const char *data_dir, const char *database, char *problem)
+{
+	const char *link_path = JOINED(data_dir, "/" WAL_REPAIR_NOTICE ".link");
+	enum err e;
+
+	unlink(link_path);
+	if ((mkdir(JOINED(data_dir, "/" WAL_REPAIR_NOTICE), 0700) && errno != EEXIST) ||
+	    symlink(WAL_REPAIR_NOTICE, link_path))
+		return cannot("create", link_path, problem);
+	/* A link without its target would look like a missing database. */
+	e = datadir_sync(data_dir, problem);
+	if (!e && rename(link_path, database))
+		e = cannot("replace", database, problem);
+	return e ? e : datadir_sync(data_dir, problem);
+}
+
 enum err install_replace(const char *data_dir, char problem[PROBLEM_BYTES])
 {
 	const char *database = JOINED(data_dir, "/" STORE_DB_NAME);
-	enum err e;
+	enum err e = put_notice(data_dir, database, problem);
 
-	if (!small_file_replace(database, BYTES_LITERAL(WAL_REPAIR_NOTICE), 0600))
-		return cannot("replace", database, problem);
-	e = datadir_sync(data_dir, problem);
 	for (const char *const *suffix = suffixes; **suffix && !e; suffix++)
 		if (unlink(JOINED(database, *suffix)) && errno != ENOENT)
 			e = cannot("remove", JOINED(database, *suffix), problem);
@@ -124,7 +137,11 @@ enum err install_replace(const char *data_dir, char problem[PROBLEM_BYTES])
 		e = datadir_sync(data_dir, problem);
 	if (!e && rename(JOINED(data_dir, "/" INSTALL_NEW_NAME), database))
 		e = cannot("replace", database, problem);
-	return e ? e : datadir_sync(data_dir, problem);
+	if (!e)
+		e = datadir_sync(data_dir, problem);
+	if (!e)
+		rmdir(JOINED(data_dir, "/" WAL_REPAIR_NOTICE));
+	return e;
 }
 
 bool install_was_interrupted(const char *data_dir)

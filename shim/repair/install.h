@@ -2,7 +2,8 @@
 /* install.h - keeps a damaged database, and puts the repaired one in its place.
  *
  * The old WAL must never meet the new file, and the old file must never be opened without its WAL.
- * While the WAL is removed, kedge.db is therefore a line of text that wal_check() refuses.
+ * While the WAL is removed, kedge.db is therefore a link to a directory.  A regular file
+ * would not be safe, because SQLite would write the pages of the WAL into it.
  *
  * Threads: one; the caller has locked the directory.  Errors: in `problem`. */
 #ifndef SHIM_REPAIR_INSTALL_H

@@ -2,7 +2,6 @@
 #include "shim/store/db/wal.h"
 
 #include "shim/base/limits.h"
-#include "shim/base/small_file.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/db/wal_index.h"
 #include "shim/store/db/wal_scan.h"
@@ -87,9 +86,10 @@ bool wal_is_in_use(const char *db_path)
 
 bool wal_has_repair_notice(const char *db_path)
 {
-	char text[sizeof(WAL_REPAIR_NOTICE)];
+	char target[sizeof(WAL_REPAIR_NOTICE) + 1] = "";
 
-	return small_file_read(db_path, text, sizeof(text)) > 0 && !strcmp(text, WAL_REPAIR_NOTICE);
+	return readlink(db_path, target, sizeof(target) - 1) > 0 &&
+	       !strcmp(target, WAL_REPAIR_NOTICE);
 }
 
 enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES])
@@ -99,7 +99,6 @@ enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 	char *path = NULL;
 	enum err e;
 
-	/* SQLite would read the first page from the WAL, and checkpoint it over the notice. */
 	if (wal_has_repair_notice(db_path))
 		return problem_say(problem, ERR_DAMAGED,
 				   "cannot open %s: a repair was interrupted. Starting the server "

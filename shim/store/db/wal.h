@@ -9,9 +9,9 @@
 
 #include "shim/store/store.h"
 
-/* The contents of the database file while a repair removes its WAL (shim/repair/install.h). */
-#define WAL_REPAIR_NOTICE \
-	"A repair was interrupted. Start kedge 0.6.0 or later, which completes it.\n"
+/* While a repair removes the WAL, the database is a symbolic link to this empty directory, which no
+ * release of kedge or SQLite can open (shim/repair/install.h). */
+#define WAL_REPAIR_NOTICE "interrupted-repair-needs-kedge-0.6"
 
 enum wal_sight {
 	WAL_SOUND, /* or there is none */
@@ -24,7 +24,7 @@ enum wal_sight wal_look(const char *wal_path);
 
 /* For a database of kedge that this process does not have open.  Returns DAMAGED if SQLite would
  * drop a commit, if the last commit expects more pages than the database and the WAL hold, or if
- * the database file is WAL_REPAIR_NOTICE. */
+ * the database is a link to WAL_REPAIR_NOTICE. */
 enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
 bool wal_has_repair_notice(const char *db_path);
 /* Whether another process has the database open, which this one must not.  If none has, opening it
