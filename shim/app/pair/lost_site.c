@@ -18,7 +18,8 @@ bool lost_site_is_empty(const struct program *program, const struct pair_status 
 
 	snprintf(path, sizeof(path), "%s/sync/" IDENTITY_FILE, data_dir);
 	return program->sync && status->role == PAIR_WAITING && status->facts.stale &&
-	       !access(path, F_OK) && !unused_store_may_have_data(data_dir);
+	       !status->is_suspended && !access(path, F_OK) &&
+	       unused_store_is_empty_while_open(data_dir);
 }
 
 void lost_site_recover(struct program *program)

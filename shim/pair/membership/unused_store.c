@@ -41,12 +41,17 @@ static bool is_empty_up_to(const char *data_dir, int64_t head_max)
 }
 
 /* SQLite would discard the commits of a damaged WAL, and the database could then look empty. */
-bool unused_store_is_in(const char *data_dir)
+static bool may_open(const char *data_dir)
 {
 	char path[PATH_MAX], problem[STORE_PROBLEM_BYTES];
 
 	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, data_dir);
-	return (wal_is_in_use(path) || !wal_check(path, problem)) && is_empty_up_to(data_dir, 1);
+	return wal_is_in_use(path) || !wal_check(path, problem);
+}
+
+bool unused_store_is_in(const char *data_dir)
+{
+	return may_open(data_dir) && is_empty_up_to(data_dir, 1);
 }
 
 bool unused_store_may_have_data(const char *data_dir)
@@ -54,5 +59,10 @@ bool unused_store_may_have_data(const char *data_dir)
 	char path[PATH_MAX];
 
 	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, data_dir);
-	return !access(path, F_OK) && !is_empty_up_to(data_dir, INT64_MAX);
+	return !access(path, F_OK) && !(may_open(data_dir) && is_empty_up_to(data_dir, INT64_MAX));
+}
+
+bool unused_store_is_empty_while_open(const char *data_dir)
+{
+	return is_empty_up_to(data_dir, INT64_MAX);
 }

@@ -10,7 +10,10 @@
 /* True only for a readable database at revision 1 without keys, leases, users or other records.
  * The calling process must not have the database open. */
 bool unused_store_is_in(const char *data_dir);
-/* False if there is no database, or one that certainly has no key, lease or record. */
+/* False if there is no database, or one that certainly has no key, lease or record.
+ * The calling process must not have the database open. */
 bool unused_store_may_have_data(const char *data_dir);
+/* Whether the database that this process has open has no key, lease or record. */
+bool unused_store_is_empty_while_open(const char *data_dir);
 
 #endif

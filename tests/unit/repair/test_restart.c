@@ -7,6 +7,7 @@
 #include "shim/pair/membership/unused_store.h"
 #include "shim/repair/install.h"
 #include "shim/snapshot/save.h"
+#include "shim/store/db/schema.h"
 #include "shim/store/db/wal_index.h"
 #include "shim/store/files/users_copy.h"
 #include "sync/kube/takeover_guard.h"
@@ -70,6 +71,8 @@ static void test_a_replacement_that_was_interrupted_before_the_wal_was_removed(v
 	assert_int_equal(rename(repaired, inside(site, INSTALL_NEW_NAME)), 0);
 	rig_copy_file(site->copy_dir, site->rig.dir, WAL);
 	assert_int_equal(rig_up(&site->rig, problem), ERR_DAMAGED);
+	/* Earlier releases let SQLite open the database without looking for the notice. */
+	assert_int_equal(schema_probe(site->db, &(bool){false}, problem), ERR_STORAGE);
 	assert_true(install_was_interrupted(site->rig.dir));
 	assert_exact(site);
 }
@@ -95,6 +98,7 @@ static void test_a_join_or_a_backup_does_not_discard_a_damaged_wal(void **state)
 	kill_store(site, false);
 	overwrite(inside(site, WAL), find(inside(site, WAL), "value-70-"), "w", 1);
 	assert_false(unused_store_is_in(site->rig.dir));
+	assert_true(unused_store_may_have_data(site->rig.dir));
 	e = save_snapshot(site->rig.dir, inside(site, "backup"), &status, problem);
 	find(inside(site, WAL), "walue-70-");
 	assert_int_equal(e, ERR_DAMAGED);
