@@ -23,6 +23,7 @@ enum repair_standing {
 	STANDING_UNKNOWN,
 	STANDING_BEST_COPY, /* neither member serves, and the peer's data is no better */
 	STANDING_PEER_LEADS,
+	STANDING_PEER_CORRUPT, /* the peer may lead, but cannot send a full copy */
 };
 
 /* What a repair carries across its restarts (shim/pair/repair/decision.h). */

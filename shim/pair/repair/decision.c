@@ -210,7 +210,9 @@ static struct repair_decision decide_suspended(const struct repair_situation *no
 		return proceed(ACTION_NONE);
 	if (may_fetch(now))
 		return fetch(now);
-	if (may_salvage && !peer_leads && obstacle != REPAIR_UNDER_WAY)
+	/* A corrupt leader cannot send a copy, but a follower with placeholders can replace it. */
+	if (may_salvage && (!peer_leads || now->peer_integrity == INTEGRITY_DAMAGED) &&
+	    obstacle != REPAIR_UNDER_WAY)
 		return proceed(ACTION_SALVAGE);
 	return wait_for(obstacle);
 }

@@ -312,6 +312,18 @@ static bool has_best_copy(const struct member_record *member)
 	       (member->facts.degraded && standing != STANDING_PEER_LEADS);
 }
 
+/* After a loss, a member that does not lead needs a full copy from its peer. */
+static enum err check_peer_can_copy(const struct member_record *member, char *problem)
+{
+	if (member->history.repair.standing != STANDING_PEER_CORRUPT)
+		return ERR_OK;
+	return problem_say(
+		problem, ERR_DAMAGED,
+		"the other member may have newer writes, and its database is corrupt too, so this "
+		"member could not serve after the repair. Nothing was changed. Start this member, "
+		"and follow the advice of `kedge pair status`");
+}
+
 /* The terms would claim rows that are lost.  Without them, the peer saves its own database to a
  * file before it takes this one. */
 static enum err finish_manual(void *context, const struct rebuild *rebuild, struct conn *target,
@@ -325,9 +337,10 @@ static enum err finish_manual(void *context, const struct rebuild *rebuild, stru
 	sqlite3_stmt *stmt;
 	int64_t id = 0;
 
-	if (e || !(outcome->losses & ~(unsigned)LOSSES_IN_PLACE) ||
-	    !has_best_copy(&repair->state.member))
+	if (e || !(outcome->losses & ~(unsigned)LOSSES_IN_PLACE))
 		return e;
+	if (!has_best_copy(&repair->state.member))
+		return check_peer_can_copy(&repair->state.member, problem);
 	stmt = bind_record(target, STMT_STATE_DELETE, TERMS_NAME);
 	e = stmt ? conn_run(target, stmt) : ERR_STORAGE;
 	if (!e)

@@ -190,7 +190,7 @@ static void act(struct pair_repair *repair, enum repair_action action,
 }
 
 /* `kedge repair` runs without the peer, so it relies on what the member has last seen. */
-static void note_standing(struct pair_core *core, enum repair_step step)
+static void note_standing(struct pair_core *core, enum repair_step step, enum member_integrity peer)
 {
 	struct repair_notes *notes = &core->state.member.history.repair;
 	const struct election *election = &core->election;
@@ -203,6 +203,9 @@ static void note_standing(struct pair_core *core, enum repair_step step)
 	else if (election->role == PAIR_WAITING &&
 		 (step == REPAIR_NO_COPY || step == REPAIR_PEER_BEHIND))
 		standing = STANDING_BEST_COPY;
+	if (step && standing != STANDING_BEST_COPY && !election->facts.degraded &&
+	    peer == INTEGRITY_DAMAGED)
+		standing = STANDING_PEER_CORRUPT;
 	if (standing == notes->standing)
 		return;
 	notes->standing = standing;
@@ -233,7 +236,7 @@ static void update(struct pair_repair *repair)
 							    : DONOR_OPEN;
 	note_common(repair);
 	decision = repair_decide(&now);
-	note_standing(core, decision.step);
+	note_standing(core, decision.step, now.peer_integrity);
 	act(repair, decision.action, now.coverage);
 	pthread_mutex_lock(&core->lock);
 	core->status.repair = decision.step;

@@ -362,6 +362,30 @@ def no_copy_is_intact(site, place, how):
     follow_advice(site, ledger, "key-7", "--give-up" if place == "value" else "--accept-loss")
 
 
+def key_is_given_up_while_the_peer_runs(site, role, peer):
+    a, b, ledger = create(site)
+    site.stop()
+    for member in a, b:
+        damage(member, PLACES["value"])
+        member.start()
+    eventually("both ask for an operator", lambda: all("Then start both" in advice(member) for member in (a, b)))
+    site.lead(a if role == "leader" else b)
+    a.stop()
+    give_up = "repair", "--give-up", PREFIX + "key-7"
+    require("the repair is refused", a.command(*give_up).returncode == 4)
+    if peer == "stays":
+        ledger.write(b, 1)
+        a.start()
+        eventually("the member follows again", lambda: "Then start both" in advice(a) and a.role() == "follows")
+        follow_advice(site, ledger, "key-7", "--give-up")
+        return
+    b.kill()
+    a.start()
+    eventually("the member misses its peer", lambda: "If that member is lost" in advice(a))
+    a.stop()
+    a.must(*give_up)
+
+
 def only_copy_is_corrupt(site, choice):
     a, b, ledger = create(site)
     b.stop()
@@ -497,10 +521,11 @@ SCENARIOS = """member_repairs_itself:leader:witness site_repairs_itself single_s
     leader_is_corrupt:key:3 leader_is_corrupt:terms:0 no_copy_is_intact:key:crash only_copy_is_corrupt:repair
     lost_revisions_are_skipped clone_is_acknowledged advice_after_replacement:witness advice_after_replacement:none
     export_keeps_the_target rotation_ignores_the_clock first_pages_are_lost:3
-    site_loses_both_databases:unattended""".split()
+    site_loses_both_databases:unattended key_is_given_up_while_the_peer_runs:leader:stays""".split()
 LONG = """no_copy_is_intact:value:stop alone_with_a_lost_value member_repairs_itself:follower:witness
     member_repairs_itself:leader:none both_corrupt:value only_copy_is_corrupt:acknowledge peer_has_an_old_release
     running_leader_loses_its_wal hub_is_a_pair promoted_member_overwrites_a_lost_value first_pages_are_lost:0
-    site_loses_both_databases:promote site_loses_both_databases:restore peer_waits_for_a_rebuild""".split()
+    site_loses_both_databases:promote site_loses_both_databases:restore peer_waits_for_a_rebuild
+    key_is_given_up_while_the_peer_runs:follower:stays key_is_given_up_while_the_peer_runs:leader:dies""".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SCENARIOS))

@@ -89,6 +89,8 @@ static const struct decision_case {
 	ROW(UNDER_WAY, NONE, SUSPENDED(0), .can_salvage = true),
 	ROW(UNDER_WAY, SALVAGE, SUSPENDED(0), .can_salvage = true, .has_waited = true),
 	ROW(UNDER_WAY, SALVAGE, SUSPENDED(DONORS), .can_salvage = true, PEER(DAMAGED)),
+	ROW(UNDER_WAY, SALVAGE, SUSPENDED(DONORS), .can_salvage = true, PEER(DAMAGED),
+	    .peer.role = PAIR_DEGRADED),
 	ROW(UNDER_WAY, NONE, SUSPENDED(0), .can_salvage = true, .has_waited = true,
 	    LEADER(UNVERIFIED)),
 	ROW(PEER_AWAY, NONE, SUSPENDED(TRIED_SALVAGE), .can_salvage = true, .has_waited = true),
