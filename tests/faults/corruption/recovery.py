@@ -7,7 +7,7 @@ import time
 from advice import Operator, advice_of, problems
 from checks import Failed, happens, require
 from client import Refused
-from machines import PREFIX
+from machines import PREFIX, TWIN
 from stage import LOCAL
 
 TARGET_S = 60
@@ -32,7 +32,7 @@ class Recovery:
         self.hub_versions = dict(stage.in_replica)
         self.intact_rows = stage.intact_rows()
         self.recovered = {}  # the versions that were served or written after the repair
-        self.is_reported = self.is_undetectable = self.has_lost = self.has_served = False
+        self.is_reported = self.is_undetectable = self.has_lost = self.has_served = self.has_resent = False
         self.outage_s = self.probes = 0
         self.began = self.down_since = time.monotonic()
         for client in stage.clients.values():
@@ -99,12 +99,27 @@ class Recovery:
         if self.plan.when != "running":
             self.recovered[key] = 1
 
+    def note_resent(self, served):
+        """After an undetectable loss, a site cannot tell its unacknowledged writes from new ones, and sends them again.
+
+        That undoes a lost deletion. The hub must list each such key.
+        """
+        history = self.history
+        for key in history.older(served, self.hub_versions) if self.provable else []:
+            deletion = history.rows[key][self.hub_versions[key]]
+            if not deletion.value and deletion.revision > self.provable and any(
+                    row["state"] == "resent" and key.endswith(row["key"].removeprefix(TWIN))
+                    for row in self.stage.hub.ask("conflicts", "list")["conflicts"]):
+                self.hub_versions[key], self.has_resent = self.provable_versions.get(key, 0), True
+
     def follow_hub(self):
         """Judges every revision of the hub, so that a deletion is noticed even if the object returns."""
         stage = self.stage
         head, rows = stage.read_hub()
         while stage.hub_revision < head:
-            self.history.advance_hub(self.hub_versions, stage.read_hub(revision=stage.hub_revision + 1)[1])
+            served = stage.read_hub(revision=stage.hub_revision + 1)[1]
+            self.note_resent(served)
+            self.history.advance_hub(self.hub_versions, served)
             stage.hub_revision += 1
         return rows
 
@@ -122,6 +137,8 @@ class Recovery:
         # A version that a lost write has replaced is no substitute for that write. Only a hub brings it back.
         def current(versions):
             return {key: version for key, version in versions.items() if version == newest[key]}
+        if stage.hub:
+            self.note_resent(served)
         copies = {"the hub": self.hub_versions} if stage.hub else {"the peer": current(stage.in_replica)}
         copies["the snapshot"] = current(stage.in_snapshot)
         if not self.operator.has_run("restore", "acknowledge", "--force"):

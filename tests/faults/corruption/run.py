@@ -23,7 +23,7 @@ from ports import free_address  # noqa: E402
 from recovery import TARGET_S, Recovery  # noqa: E402
 from stage import SETUPS, Plan, Stage  # noqa: E402
 
-COLUMNS = "runs", "unattended", "operator", "reported loss", "undetectable", "failed"
+COLUMNS = "runs", "unattended", "operator", "reported loss", "undetectable", "resent", "failed"
 worker = threading.local()
 preparing = threading.Semaphore(8)  # the set-up needs most of the CPU time, and must not starve the recoveries
 
@@ -62,7 +62,7 @@ def run(work, plan):
               f"({plan}): {recovery.operator.commands}", flush=True)
     return set(itertools.compress(COLUMNS, (True, is_unattended, recovery.operator.commands,
                                             recovery.has_lost and not recovery.is_undetectable,
-                                            recovery.is_undetectable)))
+                                            recovery.is_undetectable, recovery.has_resent)))
 
 
 def summarize(results):
