@@ -9,6 +9,8 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$here/../lib/checks.sh"
 # shellcheck source=tests/shop/machines.sh
 . "$here/machines.sh"
+# shellcheck source=tests/shop/hub_view.sh
+. "$here/hub_view.sh"
 
 HUB_ADDRESS=hub.example.com:2390
 # shellcheck disable=SC2034 # for the scenarios

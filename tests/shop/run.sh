@@ -49,6 +49,7 @@ prepare() {
 save_journals() { # SCENARIO
 	local name logs=$root/build/test-logs/${work##*/}
 	mkdir -p "$logs"
+	cp "$work/observed" "$logs/$1-hub-view.log"
 	for name in $(machine_names); do
 		is_off "$name" || on "$name" journalctl --merge --output short-precise >"$logs/$1-$name.log"
 	done
@@ -63,8 +64,10 @@ run_scenario() {
 	verify "the network starts" start_network || finish
 	echo "$passed $((failed + 1))" >"$work/counts"
 	(
+		start_observer
 		# shellcheck source=/dev/null
 		. "$here/scenarios/$1.sh" || [ "$failed" != "$before" ] || once "the scenario $1 runs to its end" false
+		judge_observations
 		echo "$passed $failed" >"$work/counts"
 	) </dev/null
 	read -r passed failed <"$work/counts"
