@@ -10,6 +10,7 @@
 #include "sync/hub/cards.h"
 #include "sync/hub/etcd/hub_etcd.h"
 #include "sync/hub/fleet.h"
+#include "sync/hub/site_records.h"
 #include "sync/hub/witness_requests.h"
 
 struct sync_hub {
@@ -20,7 +21,9 @@ struct sync_hub {
 	struct list joins; /* waiting requests; the first one is being answered */
 	bool list_changed; /* the list of sites has changed since the last sites_tick() */
 	struct cards cards;
-	sync_witness_fn *witness; /* NULL: this hub is not a witness */
+	struct site_records *records; /* NULL before sites_open() */
+	json_t *report_rates;	      /* private to site_reports.c */
+	sync_witness_fn *witness;     /* NULL: this hub is not a witness */
 	void *witness_context;
 };
 
@@ -34,6 +37,12 @@ void removed_sites_tick(struct sync_hub *hub);
 enum err sites_open(struct sync_hub *hub, char problem[SYNC_PROBLEM_BYTES]);
 /* Reloads the list of sites and the certificate of the hub, and runs its other periodic work. */
 void sites_tick(struct sync_hub *hub);
+/* Whether this hub may lack a site that joined at another hub on its etcd. */
+bool sites_may_lack(struct sync_hub *hub, const char *name);
+/* Checks the peer's certificate against the list, and audits a refusal with this verb. */
+enum link_verdict sites_authenticate(struct sync_hub *hub, const struct link_peer *peer,
+				     const char *verb, struct enrol_site *ret_site,
+				     char why[LINK_PROBLEM_BYTES]);
 enum link_verdict sites_admit(struct sync_hub *hub, const struct link_peer *peer,
 			      char why[LINK_PROBLEM_BYTES]);
 struct daemon_site *sites_of_peer(struct sync_hub *hub, const struct link_peer *peer);

@@ -124,6 +124,8 @@ enum err sites_open(struct sync_hub *hub, char problem[SYNC_PROBLEM_BYTES])
 	if (!e)
 		e = hub_etcd_open(hub->etcd, problem);
 	if (!e)
+		e = site_records_open(hub, problem);
+	if (!e)
 		rule_warnings_log(hub->daemon);
 	if (!e)
 		e = enrol_hub_refresh(hub->daemon->hub, daemon_wall_s(), on_changed, hub, problem);
@@ -143,7 +145,7 @@ struct daemon_site *sites_of_peer(struct sync_hub *hub, const struct link_peer *
 }
 
 /* Such a hub may lack a site that joined at another hub, so its refusal must not be final. */
-static bool may_lack_site(struct sync_hub *hub, const char *name)
+bool sites_may_lack(struct sync_hub *hub, const char *name)
 {
 	const struct membership_status view = hub_membership_status(hub->etcd->membership);
 	struct enrol_site listed;
@@ -154,28 +156,39 @@ static bool may_lack_site(struct sync_hub *hub, const char *name)
 	       (!view.is_verified || view.is_unavailable || view.problem[0]);
 }
 
-enum link_verdict sites_admit(struct sync_hub *hub, const struct link_peer *peer,
-			      char why[LINK_PROBLEM_BYTES])
+enum link_verdict sites_authenticate(struct sync_hub *hub, const struct link_peer *peer,
+				     const char *verb, struct enrol_site *ret_site,
+				     char why[LINK_PROBLEM_BYTES])
 {
-	struct enrol_site enrolled;
-	struct daemon_site *site;
-
-	recovery_rejoin(hub, &(struct enrol_certified){peer->name, peer->serial, peer->comment});
 	refresh(hub); /* it may have joined this second */
 	if (hub->list_changed)
 		sites_tick(hub);
-	if (!enrol_hub_check(hub->daemon->hub, peer->name, peer->serial, &enrolled, why)) {
-		bool is_uncertain = may_lack_site(hub, peer->name);
+	if (!enrol_hub_check(hub->daemon->hub, peer->name, peer->serial, ret_site, why)) {
+		bool is_uncertain = sites_may_lack(hub, peer->name);
 
 		if (is_uncertain)
 			snprintf(why, LINK_PROBLEM_BYTES,
 				 "this hub has not read the current list of sites from its etcd");
-		audit_refuse(&(struct audit_entry){.verb = "link",
+		audit_refuse(&(struct audit_entry){.verb = verb,
 						   .object = bytes_of_string(peer->name),
 						   .source = peer->address,
 						   .result = why});
 		return is_uncertain ? LINK_REFUSED : LINK_REVOKED;
 	}
+	return LINK_ACCEPTED;
+}
+
+enum link_verdict sites_admit(struct sync_hub *hub, const struct link_peer *peer,
+			      char why[LINK_PROBLEM_BYTES])
+{
+	struct enrol_site enrolled;
+	struct daemon_site *site;
+	enum link_verdict verdict;
+
+	recovery_rejoin(hub, &(struct enrol_certified){peer->name, peer->serial, peer->comment});
+	verdict = sites_authenticate(hub, peer, "link", &enrolled, why);
+	if (verdict != LINK_ACCEPTED)
+		return verdict;
 	site = engine_of(hub, &enrolled);
 	if (hub->daemon->options.mirrors && enrolled.profile == PROFILE_TWIN) {
 		/* One that is here, too: refused, it goes to another hub. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Enrol: one request of a newcomer without a certificate, answered later by the loop.
+ * Report is the same for a site that has a certificate.
  *
  * A reply is freed when the loop has answered and the call is over, in either order. */
 #include "sync/link/internal.h"
@@ -16,6 +17,7 @@ struct link_reply {
 	struct loop_timer deadline;
 	size_t counted_bytes;
 	char address[LINK_ADDRESS_BYTES];
+	struct link_peer *reporter; /* NULL for Enrol */
 
 	/* The loop's from the request to the answer. */
 	struct loop_task ask;
@@ -36,6 +38,7 @@ static void came_back(struct link_reply *reply)
 	call_release(reply->call);
 	buffer_fini(&reply->text);
 	links->port.enrol_bytes -= reply->counted_bytes;
+	free(reply->reporter);
 	free(reply);
 	links->streams--;
 	links_settle(links);
@@ -48,7 +51,7 @@ static void refuse(struct link_reply *reply, enum status status, const char *tex
 	if (reply->is_settled)
 		return;
 	reply->is_settled = true;
-	count(&reply->links->counters.enrols_refused, 1);
+	count(&reply->links->counters.enrols_refused, !reply->reporter);
 	call_finish(reply->call, status, text);
 }
 
@@ -93,6 +96,8 @@ static void on_ask(struct loop_task *task)
 
 	if (links->phase != LINKS_STARTED)
 		link_reply_send(reply, LINK_REFUSED, BYTES_LITERAL("kedge is stopping"));
+	else if (reply->reporter)
+		links->events.report(links->events.context, reply->reporter, reply->request, reply);
 	else if (!links->events.enrol)
 		link_reply_send(
 			reply, LINK_REFUSED,
@@ -140,24 +145,55 @@ static struct link_reply *take_request(struct links *links, struct call *call, s
 	return reply;
 }
 
-void reply_owe(struct call *call, struct bytes request)
+/* Takes over `reporter`. */
+static void pass_to_loop(struct call *call, struct bytes request, struct link_peer *reporter)
 {
 	struct links *links = call_context(call);
 	struct link_reply *reply = take_request(links, call, request);
 
 	if (!reply) {
-		count(&links->counters.enrols_refused, 1);
+		count(&links->counters.enrols_refused, !reporter);
+		free(reporter);
 		return;
 	}
+	reply->reporter = reporter;
 	*(struct link_reply **)call_state(call) = reply;
 	call_hold(call);
 	links->streams++;
 	links->port.enrol_bytes += reply->counted_bytes;
 	list_append(&links->replies, &reply->at);
 	loop_timer_start(links->io.loop, &reply->deadline, LINK_ENROL_MS, 0);
-	count(&links->counters.enrols, 1);
+	count(&links->counters.enrols, !reporter);
 	reply->under_way = 2;
 	loop_post(links->loop, &reply->ask);
+}
+
+void reply_owe(struct call *call, struct bytes request)
+{
+	pass_to_loop(call, request, NULL);
+}
+
+/* Reports leave half of the room to joins and to witness requests, on which failovers depend. */
+void reply_owe_report(struct call *call, struct bytes request)
+{
+	struct x509_st *certificate = call_peer(call).certificate;
+	struct link_peer *peer = malloc(sizeof(*peer));
+	struct links *links = call_context(call);
+
+	if (!links->events.report) {
+		call_finish(call, STATUS_UNIMPLEMENTED, "this server is not a hub");
+	} else if (!peer || links->port.enrol_bytes + request.size > LINK_ENROLS_BYTES_MAX / 2) {
+		call_finish(call, STATUS_RESOURCE_EXHAUSTED,
+			    "too many sites are reporting at once. Try again");
+	} else if (!certificate || !peer_of_certificate(certificate, peer)) {
+		call_finish(call, STATUS_UNAUTHENTICATED,
+			    "a report needs the certificate of a site of this hub");
+	} else {
+		snprintf(peer->address, sizeof(peer->address), "%s", call_peer(call).address);
+		pass_to_loop(call, request, peer);
+		return;
+	}
+	free(peer);
 }
 
 void reply_end(struct call *call)

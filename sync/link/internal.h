@@ -200,6 +200,7 @@ void callee_writable(struct call *call);
 void callee_end(struct call *call);
 /* Enrol; the last: all that wait for an answer. */
 void reply_owe(struct call *call, struct bytes request);
+void reply_owe_report(struct call *call, struct bytes request);
 void reply_end(struct call *call);
 void replies_refuse(struct links *links);
 

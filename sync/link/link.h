@@ -86,6 +86,10 @@ struct link_events {
 	/* A newcomer without a certificate asks for one; answered by link_reply_send(), at once or
 	 * later, within LINK_ENROL_MS.  NULL: enrolment is refused. */
 	void (*enrol)(void *context, struct bytes request, struct link_reply *reply);
+	/* A verified peer sends a report, without a link.  It is answered like `enrol`.  NULL:
+	 * reports are refused. */
+	void (*report)(void *context, const struct link_peer *peer, struct bytes request,
+		       struct link_reply *reply);
 };
 
 struct links_config {

@@ -35,6 +35,14 @@ static const struct method methods[] = {
 		.on_message = reply_owe,
 		.on_end = reply_end,
 	},
+	{
+		.service = "kedge.sync.Link",
+		.name = "Report",
+		.kind = METHOD_UNARY,
+		.state_bytes = sizeof(struct link_reply *),
+		.on_message = reply_owe_report,
+		.on_end = reply_end,
+	},
 };
 
 /* An eighth of what the process may open; sites and clients have the rest. */

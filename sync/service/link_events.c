@@ -6,6 +6,7 @@
 #include "sync/host/refusal.h"
 #include "sync/host/turn.h"
 #include "sync/hub/etcd/site_ownership.h"
+#include "sync/hub/site_reports.h"
 #include "sync/hub/witness_requests.h"
 #include "sync/service/internal.h"
 
@@ -128,6 +129,15 @@ static void on_enrol(void *context, struct bytes request, struct link_reply *rep
 		joins_add(&service_of(context)->hub, request, reply);
 }
 
+static void on_report(void *context, const struct link_peer *peer, struct bytes request,
+		      struct link_reply *reply)
+{
+	if (sync_daemon_is_elsewhere(context))
+		link_reply_send(reply, LINK_REFUSED, BYTES_LITERAL(PAIR_DUTY_ELSEWHERE));
+	else
+		site_reports_receive(&service_of(context)->hub, peer, request, reply);
+}
+
 enum err service_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES])
 {
 	const char *hubs[ENROL_ADDRESSES_MAX];
@@ -147,7 +157,8 @@ enum err service_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLE
 			   .message = on_message,
 			   .down = on_down,
 			   .state = on_state,
-			   .enrol = daemon->is_hub ? on_enrol : NULL},
+			   .enrol = daemon->is_hub ? on_enrol : NULL,
+			   .report = daemon->is_hub ? on_report : NULL},
 	};
 
 	for (size_t i = 0; i < config.hub_count; i++)

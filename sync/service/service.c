@@ -142,6 +142,7 @@ static void on_timer(struct loop_timer *timer)
 	}
 	if (daemon->hub) {
 		sites_tick(&service->hub);
+		site_records_tick(service->hub.records);
 		cards_tick(&service->hub);
 	} else {
 		edge_tick(daemon);
@@ -373,6 +374,7 @@ static void on_stop(struct loop_task *task)
 	loop_timer_stop(&service->pause);
 	loop_timer_stop(&daemon->leading.again);
 	loop_timer_stop(&daemon->leading.listen);
+	site_records_stop(service->hub.records);
 	hub_etcd_stop(&service->etcd);
 	list_for_each (node, &daemon->sites)
 		sync_site_stop(container_of(node, struct daemon_site, node)->site);
@@ -424,6 +426,8 @@ void sync_daemon_free(struct sync_daemon *daemon)
 	stop_timers(daemon);
 	links_free(daemon->links);
 	loop_free(daemon->loop);
+	site_records_free(service->hub.records);
+	json_decref(service->hub.report_rates);
 	hub_etcd_fini(&service->etcd);
 	stampers_free(daemon->stampers); /* releases the sites' stampers */
 	free_sites(&daemon->sites);
