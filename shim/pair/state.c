@@ -240,6 +240,20 @@ enum err pair_state_open(const char *data_dir, struct pair_state *ret_state,
 	return e;
 }
 
+bool pair_state_read(const char *data_dir, struct member_record *ret_member)
+{
+	struct buffer contents = BUFFER_INIT(SLOT_BYTES);
+	char path[4096];
+	uint32_t version;
+	bool is_valid;
+
+	path_of(data_dir, "/state", path);
+	is_valid = slot_file_read(path, &contents) && contents.size &&
+		   !member_record_decode(buffer_bytes(&contents), ret_member, &version);
+	buffer_fini(&contents);
+	return is_valid;
+}
+
 enum err pair_state_write(struct pair_state *state, char problem[PAIR_PROBLEM_BYTES])
 {
 	struct buffer contents = BUFFER_INIT(SLOT_CONTENTS_BYTES_MAX);

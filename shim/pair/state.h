@@ -65,6 +65,8 @@ struct pair_state {
 /* KEY_NOT_FOUND: the data directory is in no pair. */
 enum err pair_state_open(const char *data_dir, struct pair_state *ret_state,
 			 char problem[PAIR_PROBLEM_BYTES]);
+/* Reads the state without write access.  False: there is no valid state. */
+bool pair_state_read(const char *data_dir, struct member_record *ret_member);
 /* Creates the state and its directory.  Replaces an existing state. */
 enum err pair_state_make(const char *data_dir, const struct member_record *member,
 			 struct pair_state *ret_state, char problem[PAIR_PROBLEM_BYTES]);

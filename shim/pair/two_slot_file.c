@@ -175,6 +175,16 @@ enum err slot_file_open(const char *path, bool make, struct slot_file *ret_slots
 	return e;
 }
 
+bool slot_file_read(const char *path, struct buffer *contents)
+{
+	struct slot_file slots = {.fd = open(path, O_RDONLY | O_CLOEXEC)};
+	char problem[SLOT_FILE_PROBLEM_BYTES];
+	bool is_read = slots.fd >= 0 && !read_newest(&slots, contents, path, problem);
+
+	slot_file_close(&slots);
+	return is_read;
+}
+
 enum err slot_file_write(struct slot_file *slots, struct bytes contents,
 			 char problem[SLOT_FILE_PROBLEM_BYTES])
 {

@@ -31,6 +31,8 @@ struct slot_file {
  * DAMAGED: neither slot is valid. */
 enum err slot_file_open(const char *path, bool make, struct slot_file *ret_slots,
 			struct buffer *contents, char problem[SLOT_FILE_PROBLEM_BYTES]);
+/* Appends the current contents, and needs no write access. */
+bool slot_file_read(const char *path, struct buffer *contents);
 /* The contents are durable when the function returns. */
 enum err slot_file_write(struct slot_file *slots, struct bytes contents,
 			 char problem[SLOT_FILE_PROBLEM_BYTES]);

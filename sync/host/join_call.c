@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #define ENROL_METHOD "/kedge.sync.Link/Enrol"
+#define REPORT_METHOD "/kedge.sync.Link/Report"
 /* No hub has this method.  The answer UNIMPLEMENTED proves that the route works. */
 #define CHECK_METHOD "/kedge.sync.Link/CheckRoute"
 #define POLL_MS 100 /* between checks of is_over */
@@ -16,6 +17,8 @@
 struct hub_call {
 	const char *method;
 	const char *ca;
+	const char *certificate; /* NULL: the call is anonymous */
+	const char *key;
 	int64_t wait_ms;
 	const atomic_bool *is_over;
 	struct bytes request;
@@ -81,6 +84,8 @@ static void attempt(struct hub_call *call, gpr_timespec deadline)
 	const struct channel_config config = {.route = &call->route,
 					      .sockets = channel_sockets_open(),
 					      .ca = call->ca,
+					      .certificate = call->certificate,
+					      .key = call->key,
 					      .timeout_ms = call->wait_ms,
 					      .args = &policy,
 					      .arg_count = 1};
@@ -163,6 +168,35 @@ enum err join_call_within(int64_t wait_ms, const atomic_bool *is_over, const cha
 			       call.status == GRPC_STATUS_DEADLINE_EXCEEDED
 		       ? ERR_TIMEOUT
 		       : ERR_STORAGE;
+}
+
+enum report_outcome join_call_report(const struct report_call *report, struct buffer *answer,
+				     char problem[ENROL_PROBLEM_BYTES])
+{
+	struct hub_call call = {.method = REPORT_METHOD,
+				.ca = report->pem->ca,
+				.certificate = report->pem->certificate,
+				.key = report->pem->key,
+				.wait_ms = report->wait_ms,
+				.request = report->request,
+				.answer = answer};
+
+	channel_log_quietly();
+	run(&call, report->address);
+	if (call.status == GRPC_STATUS_OK)
+		return REPORT_SENT;
+	if (call.status == GRPC_STATUS_UNIMPLEMENTED) {
+		snprintf(problem, ENROL_PROBLEM_BYTES,
+			 "hub %.100s does not accept reports. Upgrade kedge on the hub",
+			 report->address);
+		return REPORT_UNSUPPORTED;
+	}
+	snprintf(problem, ENROL_PROBLEM_BYTES, "hub %.100s: %.400s", report->address,
+		 call.failure.text);
+	if (call.is_revoked)
+		return REPORT_REVOKED;
+	return call.failure.is_refusal || call.failure.step == ROUTE_ADMISSION ? REPORT_REFUSED
+									       : REPORT_UNREACHABLE;
 }
 
 bool join_check_route(int64_t wait_ms, const char *address, const char *ca_pem,

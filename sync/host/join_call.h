@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* join_call.h - single blocking calls to a hub: Enrol, for joins, certificate renewals and witness
- * requests, and the route check of `kedge doctor`.  They take the same route as the link.
+ * requests, Report, and the route check of `kedge doctor`.  They take the same route as the link.
  *
  * Threads: any; each call has its own completion queue.
  * Errors: problem[] names the step that failed.  TIMEOUT means that the hub was not reached, and
@@ -22,6 +22,26 @@ enum err join_call(const char *address, struct bytes ca_pem, struct bytes reques
 enum err join_call_within(int64_t wait_ms, const atomic_bool *is_over, const char *address,
 			  struct bytes ca_pem, struct bytes request, struct buffer *answer,
 			  char problem[ENROL_PROBLEM_BYTES]);
+
+/* The outcome that promises most comes first. */
+enum report_outcome {
+	REPORT_SENT,
+	REPORT_REFUSED, /* a server answered, and a later attempt may succeed */
+	REPORT_REVOKED,
+	REPORT_UNSUPPORTED, /* the hub has version 0.5.0 or older */
+	REPORT_UNREACHABLE,
+};
+
+struct report_call {
+	const char *address;
+	const struct enrol_credentials *pem; /* of the site */
+	struct bytes request;
+	int64_t wait_ms;
+};
+
+/* Sends a machine's report, and appends the hub's answer.  It logs nothing. */
+enum report_outcome join_call_report(const struct report_call *report, struct buffer *answer,
+				     char problem[ENROL_PROBLEM_BYTES]);
 
 /* Checks every step up to and including the TLS handshake, and changes nothing at the hub.  The
  * report describes the route or the failure. */

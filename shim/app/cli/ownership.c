@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <pwd.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -42,12 +43,31 @@ void ownership_note(struct ownership *ownership, const char *data_dir)
 	clock_gettime(CLOCK_REALTIME_COARSE, &ownership->since); /* the clock of file times */
 }
 
+static bool become(const struct ownership *owner)
+{
+	return !setgroups(0, NULL) && !setgid(owner->group) && !setuid(owner->user);
+}
+
 bool ownership_assume(const char *data_dir)
 {
 	struct ownership owner;
 
 	ownership_note(&owner, data_dir);
-	return !owner.user || (!setgroups(0, NULL) && !setgid(owner.group) && !setuid(owner.user));
+	return !owner.user || become(&owner);
+}
+
+bool ownership_give_up_root(const char *data_dir, int fd)
+{
+	const struct passwd *service;
+	struct ownership owner;
+
+	ownership_note(&owner, data_dir);
+	service = owner.user || geteuid() ? NULL : getpwnam("kedge");
+	if (service) {
+		owner.user = service->pw_uid;
+		owner.group = service->pw_gid;
+	}
+	return !owner.user || (!fchown(fd, owner.user, owner.group) && become(&owner));
 }
 
 /* Some file systems have no creation time, and some keep only whole seconds. */

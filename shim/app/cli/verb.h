@@ -16,6 +16,7 @@ int ask_server(const struct invocation *call);
 /* The same, but the command fails after it has printed an incomplete answer. */
 int query_server(const struct invocation *call);
 int status_run(const struct invocation *call);
+int site_doctor_run(const struct invocation *call);
 int trace_run(const struct invocation *call);
 int pending_decide_run(const struct invocation *call);
 int pair_promote_run(const struct invocation *call);

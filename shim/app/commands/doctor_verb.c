@@ -5,6 +5,7 @@
 #include "shim/app/commands/config_verb.h"
 #include "shim/app/doctor/distribution.h"
 #include "shim/app/doctor/doctor.h"
+#include "shim/app/doctor/report_send.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 
@@ -99,7 +100,7 @@ static int write_bundle(const struct doctor *doctor, const char *path)
 	return EXIT_FAILED;
 }
 
-int doctor_run(const struct invocation *call)
+static int examine(const struct invocation *call)
 {
 	const char *bundle = invocation_text(call, "--bundle");
 	struct findings findings = {0};
@@ -117,4 +118,14 @@ int doctor_run(const struct invocation *call)
 	config_fini(&config);
 	findings_fini(&findings);
 	return status;
+}
+
+int doctor_run(const struct invocation *call)
+{
+	if (call->flag_count > 1)
+		return verb_usage_error(call, "%s cannot be combined with %s.", call->flags[0].name,
+					call->flags[1].name);
+	if (invocation_has(call, "--site"))
+		return site_doctor_run(call);
+	return invocation_has(call, "--send") ? report_send_run(call) : examine(call);
 }

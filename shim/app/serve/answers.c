@@ -7,6 +7,7 @@
 #include "shim/app/runtime/audit_trail.h"
 #include "shim/app/serve/internal.h"
 #include "shim/app/serve/site_answer.h"
+#include "shim/app/serve/site_findings.h"
 #include "shim/app/serve/status_report.h"
 #include "shim/app/serve/waits.h"
 #include "shim/app/status/status.h"
@@ -254,6 +255,7 @@ const struct request_type request_types[] = {
 	{"wait", wait_answer, READS | SYNC, .frozen = "ARG|--site|--for|--timeout"},
 	{"pause", pause_or_resume, SYNC, .frozen = "--site"},
 	{"resume", pause_or_resume, SYNC, .frozen = "--site|--hold"},
+	{"site-findings", site_findings_answer, READS | SYNC, .added = "--site"},
 	{"site-purge", site_answer_purge, SYNC, .frozen = "ARG|--dry-run"},
 	{"site-set-preview", site_answer_preview, SYNC, .frozen = "ARG|--namespaces"},
 	{"site-confirm-restore", site_answer_confirm, SYNC, .frozen = ""},

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/serve/site_findings.h"
+
+#include "shim/app/runtime/program.h"
+#include "shim/app/status/trouble.h"
+#include "shim/base/exit.h"
+#include "sync/hub/hub.h"
+#include "sync/hub/site_reports.h"
+#include "sync/service/service.h"
+
+#include <sys/param.h>
+
+static void put_machine(struct out *out, const json_t *report)
+{
+	static const char *const members[] = {"machine",    "machine-id", "version", "current",
+					      "superseded", "findings",	  "omitted"};
+	int64_t received_ms = json_integer_value(json_object_get(report, "received-ms"));
+	int64_t age_ms = clock_system.wall_ms(NULL) - received_ms;
+
+	out_begin(out, NULL);
+	for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++) {
+		const json_t *value = json_object_get(report, members[i]);
+
+		if (value)
+			out_json(out, members[i], json_deep_copy(value));
+	}
+	out_time(out, "received", received_ms);
+	out_number(out, "age-seconds", MAX(age_ms, 0) / MS_PER_SECOND);
+	out_end(out);
+}
+
+static void put_site(struct out *out, const struct sync_hub *hub, const struct enrol_site *listed)
+{
+	const struct fleet_site *site = fleet_find(hub->fleet, listed->name);
+	const json_t *reports = site_reports_of(hub, listed->name);
+
+	out_format(out, "site", "%s", listed->name);
+	out_truth(out, "joined", listed->state == SITE_JOINED);
+	out_truth(out, "connected", site && (site->is_linked || site->is_linked_elsewhere));
+	out_truth(out, "complete", site_records_are_known(hub));
+	out_begin_list(out, "problems");
+	if (site)
+		trouble_put_site(out, site, daemon_wall_s());
+	out_end(out);
+	out_begin_list(out, "machines");
+	for (size_t i = 0; i < json_array_size(reports); i++)
+		put_machine(out, json_array_get(reports, i));
+	out_end(out);
+}
+
+void site_findings_answer(struct program *program, const struct control_request *request)
+{
+	const struct sync_hub *hub = sync_daemon_hub(program->sync);
+	const char *name = request->site ? request->site : "";
+	char problem[PROBLEM_BYTES];
+	struct enrol_site listed;
+	struct out out;
+
+	if (!hub->daemon->hub) {
+		answer_error(
+			&request->to, EXIT_USAGE,
+			"this server is not a hub. At a site, run `kedge doctor` without --site");
+	} else if (!enrol_hub_find(hub->daemon->hub, name, &listed) ||
+		   listed.state == SITE_REMOVED) {
+		snprintf(problem, sizeof(problem),
+			 "cannot find site %.100s. `kedge site list` shows the sites of this hub",
+			 name);
+		answer_error(&request->to, EXIT_USAGE, problem);
+	} else {
+		out_init(&out);
+		put_site(&out, hub, &listed);
+		answer_out(&request->to, EXIT_OK, &out);
+	}
+}
