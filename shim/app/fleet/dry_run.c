@@ -74,7 +74,7 @@ static int post(const struct apiserver *server, struct bytes key, const json_t *
 		status = apiserver_request(&server->port, &server->files, (const char *)target.data,
 					   body, &response);
 	json_decref(*error);
-	*error = status >= 400 ? stored_json_parse(apiserver_response_body(&response)) : NULL;
+	*error = status >= 400 ? stored_json_parse(https_response_body(&response)) : NULL;
 	buffer_fini(&response);
 	workspace_fini(&work);
 	return status;

@@ -6,12 +6,11 @@
 #define SHIM_APP_TWIN_APISERVER_REQUEST_H
 
 #include "shim/app/twin/apiserver_port.h"
-#include "shim/base/buffer.h"
+#include "shim/net/https_request.h"
 
 /* Sends a POST request with `json`, or a GET request if that is empty.  Returns the HTTP status, or
  * 0 if there is no response.  `response` gets the headers and the body, as far as they fit. */
 int apiserver_request(const struct apiserver_port *port, const struct apiserver_files *files,
 		      const char *target, struct bytes json, struct buffer *response);
-struct bytes apiserver_response_body(const struct buffer *response);
 
 #endif
