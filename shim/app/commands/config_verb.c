@@ -3,6 +3,7 @@
 
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/verb.h"
+#include "shim/app/doctor/service_check.h"
 #include "shim/app/serve/preflight.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
@@ -45,9 +46,15 @@ int config_select(const struct invocation *call, struct config *config, struct f
 static int check(const struct invocation *call, const struct config *config,
 		 struct findings *findings)
 {
+	struct survey survey = {.config = config, .findings = findings};
 	int status = EXIT_OK;
 	struct out out;
 
+	if (!findings->wrong_count) {
+		survey_begin(&survey);
+		service_check_access(&survey);
+		survey_fini(&survey);
+	}
 	/* As in a start, files and addresses are examined only when the settings are valid. */
 	if (!findings->wrong_count)
 		preflight_check(config, findings);

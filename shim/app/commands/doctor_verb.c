@@ -3,9 +3,12 @@
 #include "shim/app/cli/verb.h"
 
 #include "shim/app/commands/config_verb.h"
-#include "shim/app/doctor/distribution.h"
 #include "shim/app/doctor/doctor.h"
+#include "shim/app/doctor/record.h"
 #include "shim/app/doctor/report_send.h"
+#include "shim/app/doctor/shop_check.h"
+#include "shim/app/runtime/recorded_findings.h"
+#include "shim/app/serve/preflight.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 
@@ -19,6 +22,12 @@
 static void look(struct doctor *doctor)
 {
 	const struct config *config = doctor->config;
+	struct survey survey = {
+		.config = config,
+		.config_errors = doctor->findings->wrong_count ? doctor->findings : NULL,
+		.preflight = preflight_check,
+		.findings = doctor->findings,
+	};
 
 	setenv("ETCD_DATA_DIR", config->data_dir, 1);
 	if (config->control_socket[0])
@@ -34,10 +43,13 @@ static void look(struct doctor *doctor)
 		doctor_space(doctor);
 		doctor_server(doctor);
 		doctor_sites(doctor);
-		doctor_distribution(doctor);
+		survey_begin(&survey);
+		shop_check(&survey);
+		survey_fini(&survey);
+	} else {
+		doctor_kube(doctor);
 	}
 	doctor_certificates(doctor);
-	doctor_kube(doctor);
 	doctor_clock(doctor);
 	doctor_descriptors(doctor);
 	doctor_sqlite(doctor);
@@ -100,6 +112,41 @@ static int write_bundle(const struct doctor *doctor, const char *path)
 	return EXIT_FAILED;
 }
 
+/* Findings do not fail this command, and it prints them only on request. */
+static int record(const struct invocation *call, struct config *config,
+		  const struct findings *config_errors)
+{
+	struct findings findings = {0};
+	struct survey survey = {.config = config,
+				.config_errors = config_errors,
+				.preflight = preflight_check,
+				.findings = &findings};
+	int status = EXIT_OK;
+	json_t *saved;
+	struct out out;
+
+	if (!record_complete_config(config, !config_errors))
+		return verb_cannot("out of memory", "record the findings");
+	survey_begin(&survey);
+	saved = record_run(&survey);
+	if (!saved) {
+		plain_line(stderr,
+			   "kedge: cannot record the findings in %s: %s. Run this command as root, "
+			   "or set KEDGE_CHECK_DIR to a directory that only you can write.",
+			   recorded_findings_directory(), strerror(errno));
+		status = EXIT_FAILED;
+	} else if (call->format != OUTPUT_TEXT) {
+		out_init(&out);
+		out_truth(&out, "well", !findings.wrong_count);
+		findings_out(&findings, "findings", &out);
+		status = verb_print(call, &out);
+	}
+	json_decref(saved);
+	survey_fini(&survey);
+	findings_fini(&findings);
+	return status;
+}
+
 static int examine(const struct invocation *call)
 {
 	const char *bundle = invocation_text(call, "--bundle");
@@ -111,8 +158,12 @@ static int examine(const struct invocation *call)
 
 	if (status)
 		return status;
-	look(&doctor);
-	status = report(call, &findings);
+	if (invocation_has(call, "--record")) {
+		status = record(call, &config, is_valid ? NULL : &findings);
+	} else {
+		look(&doctor);
+		status = report(call, &findings);
+	}
 	if (bundle && write_bundle(&doctor, bundle))
 		status = EXIT_FAILED;
 	config_fini(&config);

@@ -2,16 +2,21 @@
 #include "shim/app/doctor/bounded.h"
 
 #include "shim/base/clock.h"
+#include "shim/base/stream.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define EXIT_NOT_THERE 127
+#define JSON_BYTES_MAX ((size_t)4 * 1024 * 1024)
+
+static int own_out_fd = -1; /* in a child: its pipe to the parent */
 
 static int64_t now_ms(void)
 {
@@ -71,6 +76,10 @@ int bounded_run(int seconds, int (*fn)(void *context, int out_fd), void *context
 	pid = fork();
 	if (!pid) {
 		close(ends[0]);
+		/* A grandchild that hangs must not keep the pipe of its parent open. */
+		if (own_out_fd >= 0)
+			close(own_out_fd);
+		own_out_fd = ends[1];
 		_exit(fn(context, ends[1]));
 	}
 	close(ends[1]);
@@ -93,4 +102,32 @@ static int run_command(void *context, int out_fd)
 int bounded_command(int seconds, const char *const *words, struct buffer *out)
 {
 	return bounded_run(seconds, run_command, (void *)words, out);
+}
+
+struct json_job {
+	json_t *(*fn)(void *context);
+	void *context;
+};
+
+static int run_json_job(void *context, int out_fd)
+{
+	const struct json_job *job = context;
+	json_t *result = job->fn(job->context);
+	char *text = json_dumps(result, JSON_COMPACT);
+	bool ok = text && stream_write(out_fd, bytes_of_string(text));
+
+	free(text);
+	json_decref(result);
+	return !ok;
+}
+
+json_t *bounded_json(int seconds, json_t *(*fn)(void *context), void *context)
+{
+	struct buffer out = BUFFER_INIT(JSON_BYTES_MAX);
+	json_t *result = NULL;
+
+	if (!bounded_run(seconds, run_json_job, &(struct json_job){fn, context}, &out))
+		result = json_loadb((const char *)buffer_bytes(&out).data, out.size, 0, NULL);
+	buffer_fini(&out);
+	return result;
 }

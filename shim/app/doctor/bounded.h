@@ -8,6 +8,8 @@
 
 #include "shim/base/buffer.h"
 
+#include <jansson.h>
+
 #define BOUNDED_TIMEOUT (-1)
 #define BOUNDED_FAILED (-2) /* no process could be made, or it was killed */
 
@@ -19,5 +21,8 @@ int bounded_run(int seconds, int (*fn)(void *context, int out_fd), void *context
 /* A program with its arguments, NULL behind the last; both its outputs are taken.  127: it is not
  * there. */
 int bounded_command(int seconds, const char *const *words, struct buffer *out);
+
+/* Returns the object or array that fn returns in its process, or NULL.  The caller releases it. */
+json_t *bounded_json(int seconds, json_t *(*fn)(void *context), void *context);
 
 #endif

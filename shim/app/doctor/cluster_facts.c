@@ -18,6 +18,7 @@
 struct cluster_scan {
 	const char *data_dir;
 	const char *node_name;
+	const struct service_user *user;
 	int64_t password_event_revision;
 	struct cluster_facts facts;
 };
@@ -69,7 +70,7 @@ static bool is_of_api_server(struct bytes object)
 	       begins_with(object, "masterleases/") || begins_with(object, "leases/kube-system/");
 }
 
-static const char *internal_address(const json_t *node)
+const char *node_internal_address(const json_t *node)
 {
 	const json_t *addresses = object_json_at(node, "status.addresses");
 
@@ -91,7 +92,7 @@ static void examine_node(struct cluster_scan *scan, struct bytes value)
 	if (object_json_is(node.json, "metadata.name", scan->node_name)) {
 		facts->has_own_node = true;
 		snprintf(facts->node_address, sizeof(facts->node_address), "%s",
-			 internal_address(node.json));
+			 node_internal_address(node.json));
 	} else if (json_object_get(object_json_at(node.json, "metadata.labels"),
 				   CONTROL_PLANE_LABEL)) {
 		snprintf(facts->other_server, sizeof(facts->other_server), "%s",
@@ -149,6 +150,8 @@ static int examine_store(void *context, int out_fd)
 	struct live *live = NULL;
 	enum err e;
 
+	if (scan->user && !service_user_become(scan->user))
+		return 1;
 	memset(facts, 0, sizeof(*facts));
 	e = live_open(scan->data_dir, &live, problem);
 	if (!e) {
@@ -159,16 +162,31 @@ static int examine_store(void *context, int out_fd)
 	return e || write(out_fd, facts, sizeof(*facts)) != (ssize_t)sizeof(*facts);
 }
 
-bool cluster_facts_read(const char *data_dir, const char *node_name,
-			struct cluster_facts *ret_facts)
+/* The child has fewer privileges than the caller, so its counts and strings are bounded again. */
+static void copy_facts(struct bytes bytes, struct cluster_facts *facts)
 {
-	struct cluster_scan scan = {.data_dir = data_dir, .node_name = node_name};
+	memcpy(facts, bytes.data, sizeof(*facts));
+	if (facts->key_count > CLUSTER_KEYS_MAX)
+		facts->key_count = 0;
+	for (struct cluster_key *key = facts->keys; key < facts->keys + facts->key_count; key++) {
+		key->provider[sizeof(key->provider) - 1] = 0;
+		key->name[sizeof(key->name) - 1] = 0;
+	}
+	facts->k3s_token_hash[K3S_TOKEN_HASH_DIGITS] = 0;
+	facts->node_address[sizeof(facts->node_address) - 1] = 0;
+	facts->other_server[sizeof(facts->other_server) - 1] = 0;
+}
+
+bool cluster_facts_read(const char *data_dir, const char *node_name,
+			const struct service_user *user, struct cluster_facts *ret_facts)
+{
+	struct cluster_scan scan = {.data_dir = data_dir, .node_name = node_name, .user = user};
 	struct buffer bytes = BUFFER_INIT(sizeof(*ret_facts));
 	bool ok = !bounded_run(READ_TIMEOUT_S, examine_store, &scan, &bytes) &&
 		  bytes.size == sizeof(*ret_facts);
 
 	if (ok)
-		memcpy(ret_facts, buffer_bytes(&bytes).data, sizeof(*ret_facts));
+		copy_facts(buffer_bytes(&bytes), ret_facts);
 	buffer_fini(&bytes);
 	return ok;
 }

@@ -7,6 +7,8 @@
 #ifndef SHIM_APP_DOCTOR_CLUSTER_FACTS_H
 #define SHIM_APP_DOCTOR_CLUSTER_FACTS_H
 
+#include "shim/app/doctor/service_user.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -36,9 +38,13 @@ struct cluster_facts {
 	char other_server[256];	 /* the name of another Node of the control plane, or "" */
 };
 
-/* `node_name` names the Node of this machine, and may be NULL.
+/* `node_name` names the Node of this machine, and may be NULL.  The child runs as `user`, unless
+ * that is NULL.
  * Returns false if the directory cannot be read, or not within 15 seconds. */
 bool cluster_facts_read(const char *data_dir, const char *node_name,
-			struct cluster_facts *ret_facts);
+			const struct service_user *user, struct cluster_facts *ret_facts);
+
+/* The first InternalIP of a Node, or "". */
+const char *node_internal_address(const json_t *node);
 
 #endif

@@ -50,6 +50,20 @@ static void check_settings(struct doctor *doctor, struct rules *rules)
 			     "site replace NAME` cannot restore the cluster");
 }
 
+struct rules *doctor_twin_rules(const struct config *config)
+{
+	struct enrol_identity identity = {.profile = PROFILE_TWIN};
+	char problem[ENROL_PROBLEM_BYTES];
+	struct enrol_self *self = NULL;
+
+	if (enrol_self_open(config->data_dir, &self, problem))
+		return NULL;
+	if (self)
+		enrol_self_identity(self, &identity);
+	enrol_self_close(self);
+	return identity.profile == PROFILE_TWIN ? load_rules(config, PROFILE_TWIN) : NULL;
+}
+
 void doctor_credentials(struct doctor *doctor, const struct enrol_identity *identity)
 {
 	struct rules *rules = load_rules(doctor->config, identity->profile);

@@ -4,6 +4,7 @@
 #include "shim/app/doctor/encryption_config.h"
 #include "shim/app/doctor/k3s.h"
 #include "shim/app/doctor/k3s_node.h"
+#include "shim/app/doctor/verdict.h"
 #include "shim/base/plural.h"
 
 #include <errno.h>
@@ -73,10 +74,14 @@ static void check_embedded_etcd(struct doctor *doctor, const struct k3s_server *
 	remedy = findings_command("to switch to kedge, stop the server, import its current data "
 				  "with kedge import FILE --data-dir DIR, and then run: mv ",
 				  dir, " /root/old-etcd");
-	findings_say(doctor->findings, has_endpoint ? FINDING_WRONG : FINDING_WARNING, SUBJECT,
-		     remedy,
-		     "%s uses its embedded etcd and ignores datastore-endpoint while %s exists",
-		     k3s->program, dir);
+	findings_report(doctor->findings,
+			has_endpoint ? VERDICT(KUBERNETES_USES_OTHER_STORE, SUBJECT,
+					       GRACE_RESTART_S, remedy)
+				     : &(struct finding){.level = FINDING_WARNING,
+							 .subject = SUBJECT,
+							 .mend = remedy},
+			"%s uses its embedded etcd and ignores datastore-endpoint while %s exists",
+			k3s->program, dir);
 	free(remedy);
 }
 
@@ -84,9 +89,17 @@ static void check_token(struct doctor *doctor, const struct k3s_server *k3s,
 			const struct cluster_facts *facts)
 {
 	enum k3s_token token = k3s ? k3s_token_match(k3s, facts->k3s_token_hash) : K3S_TOKEN_UNSET;
-	const char *remedy = "before you start the server, set `token` in its config.yaml to the "
-			     "content of the cluster's server/token file";
+	char path[HOST_VALUE_BYTES];
+	char remedy[2 * HOST_VALUE_BYTES] =
+		"before you start the server, set `token` in its config.yaml to the content of the "
+		"cluster's server/token file";
 
+	/* This file overrides the setting `token`. */
+	if (k3s && k3s_setting(k3s->program, "token-file", path))
+		snprintf(remedy, sizeof(remedy),
+			 "before %s starts again, write the cluster's current token to %s. After "
+			 "`%s token rotate`, that is the new token",
+			 k3s->program, path, k3s->program);
 	if (token == K3S_TOKEN_MATCHES)
 		findings_say(doctor->findings, FINDING_OK, SUBJECT, NULL,
 			     "the %s token matches the stored bootstrap data", k3s->program);
@@ -199,9 +212,8 @@ static void check_k3s_files(struct doctor *doctor, const struct k3s_server *k3s,
 		check_keys(doctor, path, facts);
 }
 
-void doctor_distribution(struct doctor *doctor)
+void doctor_distribution(struct doctor *doctor, const struct cluster_facts *facts)
 {
-	struct cluster_facts facts;
 	struct k3s_server k3s;
 	bool has_k3s = k3s_find(&k3s);
 	char node_name[HOST_VALUE_BYTES];
@@ -209,17 +221,14 @@ void doctor_distribution(struct doctor *doctor)
 	k3s_node_name(node_name);
 	if (has_k3s)
 		check_embedded_etcd(doctor, &k3s);
-	/* Opening the database of a stopped server would create files next to it.  A hub is left
-	 * out because reading all its twins would take long. */
-	if (!doctor->server || doctor->config->sync_listen[0] ||
-	    !cluster_facts_read(doctor->config->data_dir, node_name, &facts))
+	if (!facts)
 		return;
 	if (has_k3s && !strcmp(k3s.program, "k3s"))
-		k3s_node_check(doctor->findings, node_name, &facts);
-	if (facts.k3s_token_hash[0])
-		check_token(doctor, has_k3s ? &k3s : NULL, &facts);
+		k3s_node_check(doctor->findings, node_name, facts);
+	if (facts->k3s_token_hash[0])
+		check_token(doctor, has_k3s ? &k3s : NULL, facts);
 	if (has_k3s)
-		check_k3s_files(doctor, &k3s, &facts);
-	else if (!facts.k3s_token_hash[0])
-		check_files(doctor, &facts);
+		check_k3s_files(doctor, &k3s, facts);
+	else if (!facts->k3s_token_hash[0])
+		check_files(doctor, facts);
 }

@@ -6,8 +6,10 @@
 #ifndef SHIM_APP_DOCTOR_DISTRIBUTION_H
 #define SHIM_APP_DOCTOR_DISTRIBUTION_H
 
+#include "shim/app/doctor/cluster_facts.h"
 #include "shim/app/doctor/doctor.h"
 
-void doctor_distribution(struct doctor *doctor);
+/* `facts` is NULL if the store was not read. */
+void doctor_distribution(struct doctor *doctor, const struct cluster_facts *facts);
 
 #endif

@@ -36,6 +36,8 @@ void doctor_kube(struct doctor *doctor);
 /* credentials.c */
 struct enrol_identity;
 void doctor_credentials(struct doctor *doctor, const struct enrol_identity *identity);
+/* Returns the sync rules, or NULL if they cannot be loaded or the site has no twin. */
+struct rules *doctor_twin_rules(const struct config *config);
 /* sites.c */
 void doctor_sites(struct doctor *doctor);
 

@@ -3,6 +3,7 @@
 #include "shim/app/doctor/bounded.h"
 #include "shim/app/doctor/doctor.h"
 #include "shim/base/plural.h"
+#include "shim/base/problem_table.h"
 
 #include "shim/base/stream.h"
 #include "shim/metrics/kube_certificates.h"
@@ -24,17 +25,23 @@ static int read_them(void *context, int out_fd)
 
 static void say_soon(struct doctor *doctor, const struct kube_certificates *found)
 {
+	const char *alert = problem_kinds[PROBLEM_CONTROL_PLANE_CERTIFICATE_EXPIRES].name;
 	int64_t now_s = (int64_t)time(NULL);
 	size_t soon = kube_certificates_soon(found, now_s);
 	char names[KUBE_TEXT_BYTES];
 
 	for (size_t i = 0; i < soon; i++)
 		if (kube_certificates_name(found, i, now_s, names))
-			findings_say(doctor->findings,
-				     found->soonest[i].expiry_s < now_s ? FINDING_WRONG
-									: FINDING_WARNING,
-				     SUBJECT, kube_certificate_mend(&found->soonest[i]), "%s",
-				     names);
+			findings_add(doctor->findings,
+				     &(struct finding){
+					     .level = found->soonest[i].expiry_s < now_s
+							      ? FINDING_WRONG
+							      : FINDING_WARNING,
+					     .alert = alert,
+					     .subject = SUBJECT,
+					     .text = names,
+					     .mend = kube_certificate_mend(&found->soonest[i]),
+				     });
 	if (found->count && !soon)
 		findings_say(doctor->findings, FINDING_OK, SUBJECT, NULL,
 			     "the control plane certificate that expires first, %s, is valid for "
@@ -53,9 +60,13 @@ void doctor_kube(struct doctor *doctor)
 		say_soon(doctor, &found);
 		if (found.unreadable[0])
 			findings_say(
-				doctor->findings, FINDING_OK, SUBJECT,
+				doctor->findings, FINDING_UNKNOWN, SUBJECT,
 				"to check when these certificates expire, run: sudo kedge doctor",
 				"this user has no permission to read %s", found.unreadable);
+	} else {
+		findings_say(doctor->findings, FINDING_UNKNOWN, SUBJECT,
+			     "check the disk with `dmesg`",
+			     "the certificates of the control plane could not be read in time");
 	}
 	buffer_fini(&bytes);
 }

@@ -6,6 +6,7 @@
 #include "shim/app/pair/identity_sync.h"
 #include "shim/app/pair/paired.h"
 #include "shim/app/repair/self_repair.h"
+#include "shim/app/runtime/last_failure.h"
 #include "shim/app/runtime/program.h"
 #include "shim/app/runtime/unfinished_merge.h"
 #include "shim/app/serve/internal.h"
@@ -167,6 +168,7 @@ static void log_ready_quietly(const struct program *program)
 
 static int stopped_by_fault(enum err e)
 {
+	last_failure_save(e == ERR_DAMAGED ? "the data is corrupt" : "the disk returned an error");
 	if (e == ERR_DAMAGED) {
 		log_error("stopped because the data is corrupt", LOG_STRING("error", err_text(e)));
 		return EXIT_DAMAGED;
@@ -201,6 +203,7 @@ static int run(struct program *program, const sigset_t *signals)
 	if (!serve_start(program)) {
 		log_error("failed to start etcd", LOG_STRING("error", program->problem));
 		systemd_notify(&program->systemd, "STATUS=%s", program->problem);
+		last_failure_save(program->problem);
 		/* The process must outlive its repair, or `systemctl start` reports a failure. */
 		if (program->open_error == ERR_DAMAGED)
 			systemd_keep_sockets(&program->systemd);
@@ -211,6 +214,7 @@ static int run(struct program *program, const sigset_t *signals)
 	lockout_start(&program->lockout, program->loop);
 	if (!program->sync) /* with sync, a timer collects the entries that commands have left */
 		audit_take(program->config.data_dir);
+	last_failure_save(NULL);
 	log_ready(program);
 	log_ready_quietly(program);
 	timeout_extender_stop(&program->extender);

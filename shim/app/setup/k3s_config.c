@@ -2,6 +2,7 @@
 #include "shim/app/setup/k3s_config.h"
 
 #include "shim/app/doctor/k3s_node.h"
+#include "shim/app/doctor/survey.h"
 #include "shim/base/small_file.h"
 #include "shim/base/user_path.h"
 
@@ -9,7 +10,6 @@
 #include <string.h>
 
 #define DROP_IN "/etc/rancher/k3s/config.yaml.d/50-kedge.yaml"
-#define UNIT_DROP_IN "/etc/systemd/system/k3s.service.d/50-kedge.conf"
 /* The copy of DROP_IN with which k3s was started.  systemd removes it when k3s stops. */
 #define RUNNING_COPY "/run/kedge-k3s/started.yaml"
 #define POD_ACCESS_MANIFEST "/usr/share/kedge/pod-access.yaml"
@@ -159,7 +159,7 @@ static bool describe_pod_access(const struct machine_plan *plan, struct managed_
 bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 			 struct managed_files *files)
 {
-	struct managed_file *unit = managed_files_add(files, UNIT_DROP_IN, NULL);
+	struct managed_file *unit = managed_files_add(files, K3S_UNIT_DROP_IN, NULL);
 	struct managed_file *file = managed_files_add(files, DROP_IN, NULL);
 	const char *tls = setup->config.cert_dir;
 

@@ -75,8 +75,8 @@ bool k3s_token_verify(const struct setup *setup, const struct machine_plan *plan
 {
 	struct cluster_facts facts;
 
-	if (!cluster_facts_read(setup->config.data_dir, NULL, &facts) || !facts.k3s_token_hash[0] ||
-	    k3s_token_has_hash(plan->k3s_token, facts.k3s_token_hash))
+	if (!cluster_facts_read(setup->config.data_dir, NULL, NULL, &facts) ||
+	    !facts.k3s_token_hash[0] || k3s_token_has_hash(plan->k3s_token, facts.k3s_token_hash))
 		return true;
 	return setup_fail("the datastore has a k3s cluster whose keys are encrypted with another "
 			  "k3s token. " PASS_IT);

@@ -4,7 +4,6 @@
 #include "shim/app/setup/programs.h"
 #include "shim/snapshot/local_snapshots.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #define TIMER "kedge-snapshot.timer"
@@ -22,9 +21,7 @@ void nightly_snapshots_describe(const struct setup *setup, struct managed_files 
 
 bool nightly_snapshots_enable(struct setup *setup)
 {
-	char target[PATH_MAX];
-
-	if (realpath("/etc/systemd/system/" TIMER, target) && !strcmp(target, "/dev/null")) {
+	if (unit_is_masked(TIMER)) {
 		setup_say(setup, SETUP_CHOICES,
 			  "There are no nightly snapshots, because " TIMER " is masked.");
 		return true;

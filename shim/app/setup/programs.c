@@ -131,6 +131,14 @@ static bool change_unit(const struct setup *setup, const char *verb, const char 
 	return setup->is_dry_run || systemctl_run(verb, unit, problem) || setup_fail("%s", problem);
 }
 
+bool unit_is_masked(const char *unit)
+{
+	char path[PATH_MAX], target[PATH_MAX];
+
+	snprintf(path, sizeof(path), "/etc/systemd/system/%s", unit);
+	return realpath(path, target) && !strcmp(target, "/dev/null");
+}
+
 bool unit_is_active(const struct setup *setup, const char *unit)
 {
 	return setup->has_systemd && query_unit("is-active", unit);

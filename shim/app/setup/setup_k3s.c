@@ -87,6 +87,15 @@ static bool prepare(struct setup *setup, struct machine_plan *plan, struct manag
 	return k3s_config_describe(setup, plan, files) && managed_files_check(files);
 }
 
+static bool enable_checks(struct setup *setup)
+{
+	if (!unit_is_masked(CHECK_TIMER))
+		return unit_bring_up(setup, CHECK_TIMER);
+	setup_say(setup, SETUP_CHOICES,
+		  "Nothing checks whether Kubernetes works, because " CHECK_TIMER " is masked.");
+	return true;
+}
+
 /* The hub comes first, so that a refused token leaves no file behind.  A pair is created after the
  * files have been written, because they may turn the leader elections of k3s on. */
 static bool apply(struct setup *setup, const struct machine_plan *plan,
@@ -98,7 +107,7 @@ static bool apply(struct setup *setup, const struct machine_plan *plan,
 	       pair_steps_create(setup, plan) && unit_bring_up(setup, "kedge") &&
 	       await_hub(setup, plan) && pair_steps_finish(setup, plan) &&
 	       (plan->options.virtual_ip ? unit_bring_up : unit_retire)(setup, "keepalived") &&
-	       nightly_snapshots_enable(setup);
+	       nightly_snapshots_enable(setup) && enable_checks(setup);
 }
 
 static void say_next_steps(struct setup *setup, const struct machine_plan *plan,

@@ -11,9 +11,9 @@
 #ifndef SHIM_APP_SETUP_SITE_OPTIONS_H
 #define SHIM_APP_SETUP_SITE_OPTIONS_H
 
+#include "shim/app/doctor/survey.h"
 #include "shim/app/setup/managed_files.h"
 
-#define SITE_OPTIONS_FILE "/etc/kedge/setup-options"
 #define SETUP_TOKEN_PREFIX "kedgesetup1."
 
 struct site_options {

@@ -7,7 +7,7 @@ set -eu
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 rows='| ARCH/kedge | /usr/bin/kedge |
 | common/kedge.yaml | /etc/kedge/ |
-| common/systemd/kedge*.service kedge*.path kedge.socket kedge-failed.target kedge-snapshot.timer | /etc/systemd/system/ |
+| common/systemd/kedge*.service kedge*.path kedge.socket kedge-failed.target kedge*.timer | /etc/systemd/system/ |
 | common/systemd/kedge.sysusers | /usr/lib/sysusers.d/kedge.conf |
 | common/systemd/kedge.tmpfiles | /usr/lib/tmpfiles.d/kedge.conf |'
 [ $# = 0 ] || rows=$(grep -E '^ *\| `(ARCH|common)/' "$1" | tr -d '`,')

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* address_probe.h - finds out which machines on a link have an IPv4 address.
+ *
+ * It sends the ARP probes of RFC 5227, which change no ARP cache and pass IP firewalls.  That needs
+ * CAP_NET_RAW.  Threads: any.  The call blocks for less than a second. */
+#ifndef SHIM_APP_DOCTOR_ADDRESS_PROBE_H
+#define SHIM_APP_DOCTOR_ADDRESS_PROBE_H
+
+#include "shim/app/doctor/shop_judge.h"
+
+/* Reads `address` and `interface`, and sets `has_link`, `has_own_address` and `is_held_*`. */
+void address_probe(struct virtual_ip_facts *facts);
+
+#endif

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/doctor/failover_check.h"
+
+#include "shim/app/doctor/address_probe.h"
+#include "shim/app/doctor/bounded.h"
+#include "shim/app/doctor/doctor.h"
+#include "shim/app/doctor/k3s_node.h"
+#include "shim/app/doctor/verdict.h"
+#include "shim/app/doctor/workloads.h"
+#include "shim/app/runtime/recorded_findings.h"
+#include "sync/object/object_json.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define ELECTION_S 3 /* keepalived needs about 2 s to choose a holder */
+#define WORKLOADS_TIMEOUT_S 10
+#define WORKLOADS_AGE_MAX_S 300
+
+/* --- the virtual IP --------------------------------------------------------------------------- */
+
+/* Both `kedge setup k3s` and the manual name the instance "api". */
+static void find_virtual_ip(char ret_address[HOST_VALUE_BYTES],
+			    char ret_interface[HOST_VALUE_BYTES])
+{
+	char text[HOST_FILE_BYTES], configured[HOST_VALUE_BYTES] = "";
+	const char *instance = host_file_read("/etc/keepalived/keepalived.conf", text)
+				       ? strstr(text, "vrrp_instance api ")
+				       : NULL;
+	const char *list = instance ? strstr(instance, "virtual_ipaddress") : NULL;
+
+	if (!list || sscanf(list, "virtual_ipaddress { %15[0-9.]", configured) != 1 ||
+	    !strchr(configured, '.'))
+		configured[0] = 0;
+	if (!host_setting_find(SITE_OPTIONS_FILE, "virtual-ip", ret_address))
+		memcpy(ret_address, configured, sizeof(configured));
+	if (!list || strcmp(ret_address, configured) != 0 ||
+	    !host_setting_next(instance, "interface", ret_interface))
+		ret_interface[0] = 0;
+}
+
+static bool is_unsettled(const struct virtual_ip_facts *facts)
+{
+	return facts->is_held_elsewhere == (facts->is_held_here ? EVIDENCE_YES : EVIDENCE_NO);
+}
+
+static void check_virtual_ip(const struct survey *survey, const struct kube_api *api,
+			     const char *address, const char *interface)
+{
+	const json_t *unit = json_object_get(survey->units, "keepalived.service");
+	char why[KUBE_API_WHY_BYTES] = "";
+	struct virtual_ip_facts facts = {
+		.address = address,
+		.interface = interface,
+		.keepalived = systemctl_state(unit),
+		.is_disabled = systemctl_is_disabled(unit),
+		.api_error = why,
+	};
+
+	address_probe(&facts);
+	/* Without --record, there is no grace period that would hide an election. */
+	if (!survey->memory && is_unsettled(&facts)) {
+		sleep(ELECTION_S);
+		address_probe(&facts);
+	}
+	if (api)
+		kube_api_is_ready(api, address, why);
+	virtual_ip_judge(&facts, survey->findings);
+}
+
+/* --- the Node and its workloads --------------------------------------------------------------- */
+
+struct workload_query {
+	const struct survey *survey;
+	const struct kube_api *api;
+	struct workload_facts facts;
+};
+
+/* With resourceVersion=0, the API server answers from its cache. */
+static json_t *query_in_child(void *context)
+{
+	struct workload_query *query = context;
+	const struct survey *survey = query->survey;
+	json_t *pods, *volumes, *result = NULL;
+	char target[2 * HOST_VALUE_BYTES];
+	struct findings findings = {0};
+	struct rules *rules = NULL;
+
+	snprintf(target, sizeof(target),
+		 "/api/v1/pods?resourceVersion=0&fieldSelector=spec.nodeName=%s",
+		 query->facts.node_name);
+	pods = kube_api_get(query->api, target);
+	volumes = kube_api_get(query->api, "/api/v1/persistentvolumes?resourceVersion=0");
+	if (!survey->config_errors && service_user_become(&survey->user))
+		rules = doctor_twin_rules(survey->config);
+	if (pods && volumes) {
+		query->facts.pods = json_object_get(pods, "items");
+		query->facts.volumes = json_object_get(volumes, "items");
+		query->facts.rules = rules;
+		workloads_judge(&query->facts, &findings);
+		result = verdicts_encode(&findings);
+	}
+	findings_fini(&findings);
+	rules_free(rules);
+	json_decref(pods);
+	json_decref(volumes);
+	return result;
+}
+
+static json_t *query_workloads(void *query)
+{
+	return bounded_json(WORKLOADS_TIMEOUT_S, query_in_child, query);
+}
+
+static void check_workloads(const struct survey *survey, const struct kube_api *api,
+			    const json_t *nodes, const char *name)
+{
+	struct workload_query query = {
+		survey, api, {.node_name = name, .nodes = nodes, .is_for_hub = survey->memory}};
+	char inputs[128];
+	const struct survey_step step = {"workloads", inputs, WORKLOADS_AGE_MAX_S, query_workloads,
+					 &query};
+	size_t image_count = 0;
+	json_t *found;
+
+	for (size_t i = 0; i < json_array_size(nodes); i++)
+		image_count +=
+			json_array_size(object_json_at(json_array_get(nodes, i), "status.images"));
+	snprintf(inputs, sizeof(inputs), "%zu %s", image_count,
+		 object_json_text(json_object_get(survey->units, "kedge.service"), "InvocationID"));
+	found = survey_cached(survey->memory, &step, recorded_findings_now_s());
+	verdicts_decode(found, survey->findings);
+	if (!found)
+		findings_say(survey->findings, FINDING_UNKNOWN, "workloads", NULL,
+			     "the API server did not list the Pods and volumes");
+	json_decref(found);
+}
+
+/* The name of a Node need not be the host name, so an address of this machine also identifies it. */
+static const json_t *find_own_node(const json_t *nodes, const char *virtual_ip)
+{
+	const json_t *found = NULL;
+	char name[HOST_VALUE_BYTES];
+
+	k3s_node_name(name);
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		const json_t *node = json_array_get(nodes, i);
+		const char *address = node_internal_address(node);
+
+		if (object_json_is(node, "metadata.name", name))
+			return node;
+		if (address[0] && strcmp(address, virtual_ip) != 0 && !is_foreign_address(address))
+			found = node;
+	}
+	return found;
+}
+
+static void check_node(const struct survey *survey, const struct kube_api *api, const json_t *nodes,
+		       const char *virtual_ip)
+{
+	const json_t *node = find_own_node(nodes, virtual_ip);
+
+	/* Other control planes can run without a kubelet. */
+	if (!node && (!survey->is_set_up || k3s_mentions("disable-agent")))
+		return;
+	node_judge(node, virtual_ip, is_foreign_address(node_tunnel_address(node)),
+		   survey->findings);
+	if (node && json_array_size(nodes) > 1)
+		check_workloads(survey, api, nodes, object_json_text(node, "metadata.name"));
+}
+
+void failover_check(const struct survey *survey, const struct kube_api *api, const json_t *nodes)
+{
+	char address[HOST_VALUE_BYTES] = "", interface[HOST_VALUE_BYTES];
+
+	if (survey->is_service)
+		find_virtual_ip(address, interface);
+	if (address[0])
+		check_virtual_ip(survey, api, address, interface);
+	if (!api || (!address[0] && !json_object_get(survey->status, "pair-status")))
+		return;
+	if (nodes)
+		check_node(survey, api, json_object_get(nodes, "items"), address);
+	else
+		findings_say(survey->findings, FINDING_UNKNOWN, "node", NULL,
+			     "the API server did not list the Nodes");
+}

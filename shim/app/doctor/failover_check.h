@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* failover_check.h - collects the facts about the virtual IP, the Node and the workloads of a pair.
+ *
+ * Threads: see survey.h. */
+#ifndef SHIM_APP_DOCTOR_FAILOVER_CHECK_H
+#define SHIM_APP_DOCTOR_FAILOVER_CHECK_H
+
+#include "shim/app/doctor/kube_api.h"
+#include "shim/app/doctor/survey.h"
+
+/* `api` is NULL unless the API server of this machine is ready.  `nodes` is its list of Nodes, or NULL. */
+void failover_check(const struct survey *survey, const struct kube_api *api, const json_t *nodes);
+
+#endif

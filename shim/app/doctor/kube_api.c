@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/doctor/kube_api.h"
+
+#include "shim/base/limits.h"
+#include "shim/net/host_port.h"
+#include "shim/net/https_request.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define WAIT_MS 4000
+#define RESPONSE_BYTES_MAX ((size_t)8 * MIB) /* the 110 Pods of a node need about 1 MiB */
+#define HTTP_OK 200
+#define KUBEADM_MANIFEST "/etc/kubernetes/manifests/kube-apiserver.yaml"
+#define K0S_KUBECONFIG "/var/lib/k0s/pki/admin.conf"
+
+static void init(struct kube_api *api, const char *unit, const char *directory, const char *ca,
+		 const char *client)
+{
+	*api = (struct kube_api){.unit = unit, .host = "127.0.0.1", .port = "6443"};
+	snprintf(api->ca_file, sizeof(api->ca_file), "%s/%s.crt", directory, ca);
+	snprintf(api->cert_file, sizeof(api->cert_file), "%s/%s.crt", directory, client);
+	snprintf(api->key_file, sizeof(api->key_file), "%s/%s.key", directory, client);
+}
+
+void kube_api_of_k3s(const struct k3s_server *k3s, struct kube_api *api)
+{
+	init(api, strcmp(k3s->program, "k3s") ? "rke2-server" : "k3s", k3s->data_dir,
+	     "server/tls/server-ca", "server/tls/client-admin");
+	(void)k3s_setting(k3s->program, "https-listen-port", api->port);
+	/* The search also finds arguments of components, such as the scheduler's bind-address. */
+	if (!k3s_setting(k3s->program, "bind-address", api->host) || !strcmp(api->host, "0.0.0.0"))
+		snprintf(api->host, sizeof(api->host), "127.0.0.1");
+}
+
+bool kube_api_of_other(struct kube_api *api)
+{
+	char url[HOST_VALUE_BYTES];
+
+	if (!access(KUBEADM_MANIFEST, F_OK)) {
+		init(api, "kubelet", "/etc/kubernetes/pki", "ca", "apiserver-kubelet-client");
+		(void)host_setting_find(KUBEADM_MANIFEST, "bind-address", api->host);
+		(void)host_setting_find(KUBEADM_MANIFEST, "secure-port", api->port);
+		return true;
+	}
+	init(api, "k0scontroller", "/var/lib/k0s/pki", "ca", "admin");
+	if (host_setting_find(K0S_KUBECONFIG, "server", url))
+		(void)sscanf(url, "https://%255[^:[]:%5[0-9]", api->host, api->port);
+	return !access(K0S_KUBECONFIG, F_OK);
+}
+
+static int request(const struct kube_api *api, const char *host, const char *target,
+		   struct buffer *response, const char **ret_why)
+{
+	char address[HOST_PORT_BYTES];
+	const struct https_client client = {address, api->ca_file, api->cert_file, api->key_file,
+					    WAIT_MS};
+
+	host_port_join(host, (unsigned)strtoul(api->port, NULL, 10), address, sizeof(address));
+	return https_request(&client, target, BYTES_LITERAL(""), response, ret_why);
+}
+
+bool kube_api_is_ready(const struct kube_api *api, const char *host, char why[KUBE_API_WHY_BYTES])
+{
+	struct buffer response = BUFFER_INIT(MIB);
+	const char *cause = "";
+	int status = request(api, host, "/readyz", &response, &cause);
+	struct bytes body = https_response_body(&response);
+
+	why[0] = 0;
+	if (!status)
+		snprintf(why, KUBE_API_WHY_BYTES, "%s", cause);
+	else if (memmem(body.data, body.size, "[-]etcd", strlen("[-]etcd")))
+		snprintf(why, KUBE_API_WHY_BYTES, "it cannot use its datastore");
+	else if (status != HTTP_OK)
+		snprintf(why, KUBE_API_WHY_BYTES, "/readyz returns the HTTP status %d", status);
+	buffer_fini(&response);
+	return status == HTTP_OK;
+}
+
+json_t *kube_api_get(const struct kube_api *api, const char *target)
+{
+	struct buffer response = BUFFER_INIT(RESPONSE_BYTES_MAX);
+	const char *why;
+	int status = request(api, api->host, target, &response, &why);
+	struct bytes body = https_response_body(&response);
+	json_t *json = status == HTTP_OK ? json_loadb((const char *)body.data, body.size,
+						      JSON_ALLOW_NUL, NULL)
+					 : NULL;
+
+	buffer_fini(&response);
+	return json;
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* kube_api.h - requests to the Kubernetes API server of this machine.
+ *
+ * The requests use a client certificate of k3s, RKE2, k0s or kubeadm, which only root can read.
+ * Ownership: a plain value.  Threads: any.  A request fails if the server is silent for 4 s. */
+#ifndef SHIM_APP_DOCTOR_KUBE_API_H
+#define SHIM_APP_DOCTOR_KUBE_API_H
+
+#include "shim/app/doctor/k3s.h"
+
+#include <jansson.h>
+
+#define KUBE_API_WHY_BYTES 160
+
+struct kube_api {
+	const char *unit; /* the service that runs the API server */
+	char host[HOST_VALUE_BYTES];
+	char port[HOST_VALUE_BYTES];
+	char ca_file[K3S_PATH_BYTES];
+	char cert_file[K3S_PATH_BYTES];
+	char key_file[K3S_PATH_BYTES];
+};
+
+/* The files need not exist. */
+void kube_api_of_k3s(const struct k3s_server *k3s, struct kube_api *api);
+/* Returns false unless this machine has a control plane of kubeadm or k0s. */
+bool kube_api_of_other(struct kube_api *api);
+
+/* Asks the server at `host` for /readyz.  `why` becomes "", or the cause of a failure. */
+bool kube_api_is_ready(const struct kube_api *api, const char *host, char why[KUBE_API_WHY_BYTES]);
+/* Returns the response, which the caller releases, or NULL. */
+json_t *kube_api_get(const struct kube_api *api, const char *target);
+
+#endif

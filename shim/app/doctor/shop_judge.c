@@ -1,0 +1,269 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/doctor/shop_judge.h"
+
+#include "shim/app/doctor/verdict.h"
+#include "sync/object/object_json.h"
+
+#include <string.h>
+
+/* Findings with the same alert and subject share their grace period.  An outage of the API is thus
+ * reported in time even if its cause changes. */
+#define API "kubernetes"
+#define VIRTUAL_IP "virtual IP"
+#define AS_ROOT "run `sudo kedge doctor`"
+#define REVISION_SLACK 20 /* a follower can be one commit behind its leader */
+#define FLANNEL "flannel.alpha.coreos.com/"
+#define RETURN_TO_KEDGE "follow the runbook of KedgeKubernetesUsesOtherStore, which returns k3s to the cluster in kedge"
+
+static bool is_set(const char *text)
+{
+	return text && text[0];
+}
+
+/* --- Kubernetes ------------------------------------------------------------------------------- */
+
+enum evidence revisions_judge(int64_t before, int64_t listed, int64_t after)
+{
+	if (before <= 0 || listed <= 0 || after <= 0)
+		return EVIDENCE_UNKNOWN;
+	return listed >= before - REVISION_SLACK && listed - REVISION_SLACK <= after ? EVIDENCE_YES
+										     : EVIDENCE_NO;
+}
+
+static void judge_restart(const struct kubernetes_facts *facts, struct findings *findings)
+{
+	if (facts->lacks_endpoint && facts->has_own_database && facts->uses_store != EVIDENCE_YES)
+		findings_report(
+			findings,
+			VERDICT(KUBERNETES_USES_OTHER_STORE, API, GRACE_RESTART_S, RETURN_TO_KEDGE),
+			"%s has no datastore-endpoint and uses a database of its own, as after a "
+			"reinstallation",
+			facts->service);
+	else if (facts->uses_store == EVIDENCE_NO)
+		findings_report(findings,
+				VERDICT(KUBERNETES_USES_OTHER_STORE, API, GRACE_CHANGE_S,
+					"point the API server at this kedge, and restart it"),
+				"the API server does not use this kedge: its resource versions are "
+				"not kedge's revisions");
+	else if (facts->lacks_endpoint)
+		findings_report(
+			findings,
+			VERDICT(KUBERNETES_CANNOT_RESTART, "datastore-endpoint", GRACE_CHANGE_S,
+				"restore the setting, for example by repeating `kedge setup k3s`"),
+			"%s has no datastore-endpoint, so its next start would not use kedge",
+			facts->service);
+	if (facts->is_disabled)
+		findings_report(findings,
+				VERDICT(KUBERNETES_CANNOT_RESTART, API, GRACE_CHANGE_S,
+					"run `systemctl unmask k3s` and `systemctl enable k3s`"),
+				"k3s.service is not enabled, so it would not start after a reboot");
+	if (is_set(facts->empty_file))
+		findings_report(findings,
+				VERDICT(KUBERNETES_CANNOT_RESTART, "key files", GRACE_CHANGE_S,
+					"delete the empty files in that directory, and restart the "
+					"service, which creates them again"),
+				"%s is empty, which can keep %s from starting", facts->empty_file,
+				facts->service);
+}
+
+static void report_outage(const struct kubernetes_facts *facts, struct findings *findings)
+{
+	char remedy[256];
+	const struct finding *down = VERDICT(KUBERNETES_DOWN, API, GRACE_BOOT_S, remedy);
+	const char *state = NULL;
+
+	snprintf(remedy, sizeof(remedy),
+		 "fix the cause that `journalctl -u %s` shows, then run `systemctl restart %s`",
+		 facts->service, facts->service);
+	if (facts->unit == UNIT_RESTARTING || facts->has_restarted)
+		state = "keeps exiting";
+	else if (facts->unit == UNIT_STOPPED || facts->unit == UNIT_FAILED)
+		state = "is stopped";
+	else if (facts->unit == UNIT_STARTING)
+		state = "does not finish starting";
+	if (!facts->store_serves)
+		findings_report(findings,
+				VERDICT(KUBERNETES_DOWN, API, GRACE_BOOT_S,
+					"fix the problem of kedge first"),
+				"the Kubernetes API of this machine is down, because kedge does "
+				"not serve it");
+	else if (state)
+		findings_report(findings, down,
+				"the Kubernetes API of this machine is down, because %s %s",
+				facts->service, state);
+	else
+		findings_report(findings, down,
+				"the Kubernetes API of this machine is not ready: %s",
+				facts->api_error);
+}
+
+static void report_not_installed(const struct kubernetes_facts *facts, struct findings *findings)
+{
+	struct finding kind = *VERDICT(KUBERNETES_DOWN, API, GRACE_SETUP_S, "install and start it");
+
+	/* The uninstaller of k3s removes the endpoint, which a machine in its set-up has. */
+	if (facts->lacks_endpoint)
+		kind = *VERDICT(KUBERNETES_DOWN, API, GRACE_BOOT_S, RETURN_TO_KEDGE);
+	else
+		kind.level = FINDING_WARNING;
+	if (facts->store_has_cluster)
+		findings_report(findings, &kind,
+				"kedge stores a cluster, but %s is not installed on this machine "
+				"or has never started",
+				facts->service);
+	else
+		findings_say(findings, FINDING_NOTE, API, "install and start it",
+			     "%s has not started on this machine yet", facts->service);
+}
+
+void kubernetes_judge(const struct kubernetes_facts *facts, struct findings *findings)
+{
+	bool was_started = facts->unit != UNIT_UNKNOWN && facts->unit != UNIT_MISSING &&
+			   facts->unit != UNIT_STOPPED;
+
+	if (facts->has_credentials == EVIDENCE_UNKNOWN) {
+		findings_say(findings, FINDING_UNKNOWN, API, AS_ROOT,
+			     "the API server was not checked, because its client certificate "
+			     "cannot be read");
+		return;
+	}
+	judge_restart(facts, findings);
+	if (facts->has_credentials == EVIDENCE_NO && !was_started)
+		report_not_installed(facts, findings);
+	else if (is_set(facts->api_error) || facts->has_restarted)
+		report_outage(facts, findings);
+	else if (facts->uses_store == EVIDENCE_YES)
+		findings_say(findings, FINDING_OK, API, NULL,
+			     "the API server is ready, and uses this kedge");
+	else if (facts->uses_store == EVIDENCE_UNKNOWN)
+		findings_say(findings, FINDING_UNKNOWN, API, NULL,
+			     "the API server is ready, but its revision could not be compared with "
+			     "kedge's");
+}
+
+/* --- the virtual IP --------------------------------------------------------------------------- */
+
+static void judge_standby(const struct virtual_ip_facts *facts, struct findings *findings)
+{
+	const char *cause = NULL, *remedy = "connect and configure that interface, then run "
+					    "`systemctl restart keepalived`";
+
+	if (!is_set(facts->interface)) {
+		cause = "the configuration of keepalived lacks that address";
+		remedy = "move /etc/keepalived/keepalived.conf away, and repeat `kedge setup k3s`";
+	} else if (!facts->has_link) {
+		cause = "the interface in keepalived.conf is missing or down";
+	} else if (!facts->has_own_address) {
+		cause = "the interface in keepalived.conf has no address in that network";
+	} else if (facts->keepalived == UNIT_UNKNOWN) {
+		findings_say(findings, FINDING_UNKNOWN, VIRTUAL_IP, NULL,
+			     "systemd does not report whether keepalived is running");
+	} else if (facts->keepalived != UNIT_RUNNING || facts->is_disabled) {
+		cause = facts->keepalived == UNIT_RUNNING
+				? "keepalived would not start after a reboot"
+				: "keepalived is not running";
+		remedy = "run `systemctl enable --now keepalived`, and see `journalctl -u "
+			 "keepalived`";
+	}
+	if (cause)
+		findings_report(
+			findings,
+			VERDICT(FAILOVER_BROKEN, VIRTUAL_IP,
+				facts->keepalived == UNIT_STARTING ? GRACE_BOOT_S : GRACE_CHANGE_S,
+				remedy),
+			"this machine could not take over the virtual IP %s, because %s",
+			facts->address, cause);
+}
+
+void virtual_ip_judge(const struct virtual_ip_facts *facts, struct findings *findings)
+{
+	int grace_s = facts->keepalived == UNIT_STARTING ? GRACE_BOOT_S : GRACE_CHANGE_S;
+
+	judge_standby(facts, findings);
+	if (facts->is_held_elsewhere == EVIDENCE_UNKNOWN)
+		findings_say(findings, FINDING_UNKNOWN, VIRTUAL_IP,
+			     facts->has_link ? AS_ROOT : NULL,
+			     "no ARP request could be sent to find out which machines hold %s",
+			     facts->address);
+	else if (facts->is_held_here && facts->is_held_elsewhere == EVIDENCE_YES)
+		findings_report(findings,
+				VERDICT(VIRTUAL_IP_BROKEN, VIRTUAL_IP, grace_s,
+					"allow VRRP (IP protocol 112, to 224.0.0.18) in the "
+					"firewalls of both machines and in the switch, and make "
+					"sure that no other device has this address"),
+				"both this machine and another one hold the virtual IP %s",
+				facts->address);
+	else if (!facts->is_held_here && facts->is_held_elsewhere == EVIDENCE_NO)
+		findings_report(findings,
+				VERDICT(VIRTUAL_IP_BROKEN, VIRTUAL_IP, grace_s,
+					"run `systemctl restart keepalived` on both machines, and "
+					"make sure that no other device uses the virtual_router_id "
+					"of keepalived.conf"),
+				"no machine holds the virtual IP %s", facts->address);
+	else
+		findings_say(findings, FINDING_OK, VIRTUAL_IP, NULL, "%s holds %s",
+			     facts->is_held_here ? "only this machine" : "another machine",
+			     facts->address);
+	if (is_set(facts->api_error))
+		findings_report(findings,
+				VERDICT(KUBERNETES_DOWN, API, GRACE_BOOT_S,
+					"check k3s, keepalived and the firewall on the machine "
+					"that holds the address"),
+				"the Kubernetes API works on this machine, but not at the virtual "
+				"IP %s: %s",
+				facts->address, facts->api_error);
+}
+
+/* --- the Node --------------------------------------------------------------------------------- */
+
+static const char *annotation(const json_t *node, const char *name)
+{
+	const char *value = json_string_value(
+		json_object_get(object_json_at(node, "metadata.annotations"), name));
+
+	return value ? value : "";
+}
+
+const char *node_tunnel_address(const json_t *node)
+{
+	return annotation(node, FLANNEL "public-ip");
+}
+
+void node_judge(const json_t *node, const char *virtual_ip, bool tunnel_is_foreign,
+		struct findings *findings)
+{
+	/* Behind NAT, a tunnel ends at an external address on purpose. */
+	bool is_external = annotation(node, FLANNEL "public-ip-overwrite")[0];
+
+	if (!object_json_is(object_json_condition(node, "Ready"), "status", "True"))
+		findings_report(
+			findings,
+			VERDICT(FAILOVER_BROKEN, "node", GRACE_BOOT_S,
+				"see `kubectl describe nodes` and `journalctl -u k3s`"),
+			"Pods could not move to this machine, because its Node is not ready");
+	else if (json_is_true(object_json_at(node, "spec.unschedulable")))
+		findings_report(
+			findings,
+			VERDICT(FAILOVER_BROKEN, "node", GRACE_BOOT_S,
+				"after the maintenance, run `kubectl uncordon NODE`"),
+			"Pods could not move to this machine, because its Node is cordoned");
+	else
+		findings_say(findings, FINDING_OK, "node", NULL,
+			     "the Node of this machine is ready for Pods");
+	if (is_set(virtual_ip) && !strcmp(node_tunnel_address(node), virtual_ip))
+		findings_report(
+			findings,
+			VERDICT(FAILOVER_BROKEN, "pod network", GRACE_CHANGE_S,
+				"run `systemctl stop keepalived` and `systemctl restart k3s`, and "
+				"start keepalived when this finding is gone. To prevent it, give "
+				"the machine a static address instead of DHCP"),
+			"the Pod tunnel of this machine ends at the virtual IP %s, so Pod traffic "
+			"between the machines fails when that address moves",
+			virtual_ip);
+	else if (tunnel_is_foreign && !is_external)
+		findings_report(findings,
+				VERDICT(FAILOVER_BROKEN, "pod network", GRACE_CHANGE_S,
+					"run `systemctl restart k3s`"),
+				"the Pod tunnel of this machine ends at an address that the "
+				"machine does not have");
+}

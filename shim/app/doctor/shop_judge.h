@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* shop_judge.h - decides from facts whether Kubernetes works on this machine, and could fail over.
+ *
+ * All functions are pure.  A text is NULL or empty if there is none. */
+#ifndef SHIM_APP_DOCTOR_SHOP_JUDGE_H
+#define SHIM_APP_DOCTOR_SHOP_JUDGE_H
+
+#include "shim/app/config/findings.h"
+#include "shim/app/doctor/systemctl.h"
+
+enum evidence { EVIDENCE_UNKNOWN, EVIDENCE_NO, EVIDENCE_YES };
+
+/* About a control plane that is meant to use this kedge. */
+struct kubernetes_facts {
+	const char *service; /* such as "k3s" */
+	enum unit_state unit;
+	bool is_disabled;
+	bool has_restarted;	       /* by itself, since the previous run */
+	enum evidence has_credentials; /* which it creates at its first start */
+	bool lacks_endpoint;
+	bool has_own_database;
+	const char *empty_file; /* a certificate or a key */
+	bool store_has_cluster;
+	bool store_serves;
+	const char *api_error;
+	enum evidence uses_store;
+};
+
+void kubernetes_judge(const struct kubernetes_facts *facts, struct findings *findings);
+
+/* Whether a list with the resource version `listed` comes from a store that had the revisions
+ * `before` and `after` around the request.  0 stands for a number that is not known. */
+enum evidence revisions_judge(int64_t before, int64_t listed, int64_t after);
+
+struct virtual_ip_facts {
+	const char *address;
+	const char *interface; /* none: keepalived's configuration lacks the address */
+	enum unit_state keepalived;
+	bool is_disabled;
+	bool has_link;
+	bool has_own_address; /* on that interface, in the network of the virtual IP */
+	bool is_held_here;
+	enum evidence is_held_elsewhere;
+	const char *api_error; /* at the virtual IP, while this machine's API server is ready */
+};
+
+void virtual_ip_judge(const struct virtual_ip_facts *facts, struct findings *findings);
+
+/* Judges the Node of this machine, which is NULL if it is not registered.  `tunnel_is_foreign`
+ * says that this machine lacks the address that node_tunnel_address() returns. */
+void node_judge(const json_t *node, const char *virtual_ip, bool tunnel_is_foreign,
+		struct findings *findings);
+/* The address to which flannel on other nodes sends Pod traffic, or "". */
+const char *node_tunnel_address(const json_t *node);
+
+#endif

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* workloads.h - names the workloads on this machine that could not move to another node.
+ *
+ * Pure.  Limits: WORKLOAD_NOTES_MAX workloads are named, and the others are counted. */
+#ifndef SHIM_APP_DOCTOR_WORKLOADS_H
+#define SHIM_APP_DOCTOR_WORKLOADS_H
+
+#include "shim/app/config/findings.h"
+#include "sync/rules/rules.h"
+
+#define WORKLOAD_NOTES_MAX 10
+
+struct workload_facts {
+	const char *node_name;
+	/* Arrays of Kubernetes objects.  The Pods are those of this node. */
+	const json_t *nodes;
+	const json_t *pods;
+	const json_t *volumes;
+	/* A report for the hub names only workloads that replicate under `rules`, and none if the rules are NULL. */
+	bool is_for_hub;
+	const struct rules *rules;
+};
+
+void workloads_judge(const struct workload_facts *facts, struct findings *findings);
+
+#endif
