@@ -290,7 +290,8 @@ outputs:
         well: True if no finding is an error
         findings: One object for each check
         level: >-
-          `ok`, `warning` or `wrong` (text: `ERROR`)
+          `ok`, `note`, `unknown` (the check could not run), `warning` or `wrong` (text: `ERROR`)
+        alert: The name of the problem, if it has a runbook
         subject: What was checked. The data directory is `data folder`.
         where: The origin of the option concerned, such as a line of the configuration file
         text, mend: >-

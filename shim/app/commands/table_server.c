@@ -47,6 +47,8 @@ const struct command server_commands[] = {
 		.summary = "Check the machine and the server, and suggest fixes",
 		.details = "Checks the configuration, the data directory, disk latency, free space,"
 			   " the clock, certificates, file descriptors, the server and its sites."
+			   " As root, it also checks that Kubernetes answers, uses this kedge, "
+			   "would start again and could fail over."
 			   " The exit status is 1 if there is an error; warnings do not change"
 			   " it.\n" WHICH_CONFIGURATION,
 		.examples = "kedge doctor\n"

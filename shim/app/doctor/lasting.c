@@ -88,8 +88,8 @@ void lasting_add_findings(const struct lasting *lasting, const struct findings *
 static int problem_grace_s(const json_t *status, enum problem_id id)
 {
 	if (id == PROBLEM_PAIR_WAITS)
-		return object_json_at(status, "pair-status.waiting") ? 0 : GRACE_RESTART_S;
-	return id == PROBLEM_PAIR_ALONE ? GRACE_BOOT_S : GRACE_RESTART_S;
+		return object_json_at(status, "pair-status.waiting") ? 0 : GRACE_CHANGE_S;
+	return problem_kinds[id].severity == SEVERITY_CRITICAL ? GRACE_RESTART_S : GRACE_BOOT_S;
 }
 
 /* The hub sees most problems of the link itself, and their texts can name keys. */

@@ -108,9 +108,9 @@ static bool check_readable(const char *path, int mode, struct findings *findings
 
 	if (!access(path, mode) || errno != EACCES)
 		return true;
-	remedy = findings_command("give the group kedge access to it and its directory, for "
-				  "example with chgrp kedge and chmod g+rX ",
-				  path, "");
+	remedy = findings_command(
+		"give the group kedge access to it and to its directory, or run `chmod a+rX ", path,
+		"` if it has no password");
 	findings_report(findings,
 			VERDICT(CONFIGURATION_INVALID, "configuration", GRACE_CHANGE_S, remedy),
 			"the service's user cannot read %s, so kedge cannot start", path);
