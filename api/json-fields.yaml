@@ -8,7 +8,7 @@
 # Names that appear only in text output, or only in the reports that hubs exchange.
 not-in-output:
   shim/app/pair/paired_report.c: [other-member]
-  shim/app/serve/status_report.c: [more-problems, troubles]
+  shim/app/serve/status_report.c: [more-problems]
   sync/hub/etcd/hub_peers.c: [rules, shares-pauses]
   sync/service/status_text.c: [invited, linked, not-shown, problems]
 
@@ -22,8 +22,8 @@ outputs:
         usage: After an invalid request, a list with the command that prints the help
 
   kedge status:
-    sources: [shim/app/serve/answers.c, shim/app/serve/status_report.c, shim/app/status/own_troubles.c,
-              shim/app/status/trouble.c, shim/app/pair/paired_report.c, sync/host/held_summary.c,
+    sources: [shim/app/serve/answers.c, shim/app/serve/status_report.c, shim/output/problems.c,
+              shim/app/pair/paired_report.c, sync/host/held_summary.c,
               sync/host/rule_warnings.c, sync/host/site_status.c, sync/hub/etcd/hub_peers.c, sync/inspect/reply.c,
               sync/service/conflicts.c, sync/service/pod_access.c, sync/service/status.c]
     tables:
@@ -37,6 +37,7 @@ outputs:
           Present while writes are refused: `refused`, the [cause](../alerts.md#kedgecommitsfail), an explanation and
           the remedy
         problems: The list of current [problems](#problems)
+        problems-omitted: The number of problems that did not fit into 4 MiB, if there are any
         needs-operator: True if a problem has the severity `warning` or `critical`
         pair: In a pair, an older one-line summary of this member's role
         pair-status: >-
@@ -51,12 +52,16 @@ outputs:
       problems:
         alert: The name of the corresponding [alert](../alerts.md), or an empty string for a notice without one
         severity: >-
-          `info`, `warning` or `critical`
+          `critical`, `warning`, `info`, or `unknown` if a check could not run
         says, do: The description and the remedy
         site: The site that the problem concerns, if any
+        machine: The machine of that site that has reported the problem, if any
+        subject: The subject under which `kedge doctor` lists the problem, if it has its own
+        source: >-
+          `machine` if the periodic checks of the machine have found the problem, and otherwise absent
         condition: >-
-          For a problem of a pair, the name of the [condition](../internals/pair-protocol.md#conditions). For a problem
-          without an alert, `refused` (the hub refuses this site), `clients-wait` (a large merge is under way),
+          For a problem of a pair, the name of the [condition](../internals/pair-protocol.md#conditions). Some other problems
+          have `refused` (the hub refuses this site), `clients-wait` (a large merge is under way),
           `join-waiting`, `join-refused`, `duplicate` (a second
           machine has a site's identity) or `not-replicated`.
       fields at a site:
@@ -402,7 +407,7 @@ outputs:
           `rejected`, `dependent`. In a dry run: `would-reject`, and the first 100 `keys`.
 
   /status.json:
-    sources: [shim/app/status/status.c, shim/app/status/trouble.c, shim/app/status/own_troubles.c,
+    sources: [shim/app/status/status.c, shim/output/problems.c,
               shim/app/pair/paired_report.c, sync/service/conflicts.c, sync/host/site_status.c]
     tables:
       /status.json:

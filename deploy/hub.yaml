@@ -33,6 +33,7 @@ spec:
         ports:
         - {name: sites, containerPort: 2390}
         - {name: metrics, containerPort: 2381}
+        # A hub is not ready until it has reached its etcd, so an update with wrong settings leaves one hub running.
         readinessProbe: {httpGet: {path: /readyz, port: 2381}}
         livenessProbe: {httpGet: {path: /livez, port: 2381}, initialDelaySeconds: 30}
         volumeMounts:

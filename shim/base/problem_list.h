@@ -7,14 +7,17 @@
  *     "none"                                               there are none
  *     "critical:KedgeDataDamaged warning:KedgePairAlone"
  *
+ * A check without a result is written as "unknown=NAME", which release 0.5.0 skips.
  * Names consist of ASCII letters, so they are safe in metrics, in JSON and on a terminal.
  * Pure values.  Limits: a problem that does not fit is left out, so add critical ones first. */
 #ifndef SHIM_BASE_PROBLEM_LIST_H
 #define SHIM_BASE_PROBLEM_LIST_H
 
 #include "shim/base/bytes.h"
+#include "shim/base/problem_table.h"
 
-#define PROBLEM_LIST_BYTES 256
+#define PROBLEM_LIST_BYTES 512
+#define PROBLEM_LIST_WIRE_BYTES 256 /* release 0.5.0 cuts a longer text in the middle of a name */
 #define PROBLEM_NAME_BYTES 48
 
 struct problem_list {
@@ -25,20 +28,18 @@ struct problem_list {
 
 struct listed_problem {
 	char name[PROBLEM_NAME_BYTES];
-	bool is_critical;
+	enum severity severity;
 };
 
-static inline const char *problem_severity(const struct listed_problem *problem)
-{
-	return problem->is_critical ? "critical" : "warning";
-}
-
 /* Does nothing if the list has the name already, or if the name is invalid. */
-void problem_list_add(struct problem_list *list, const char *name, bool is_critical);
+void problem_list_add(struct problem_list *list, const char *name, enum severity severity);
 /* Iterates over a list.  *at is 0 at first. */
 bool problem_list_next(const struct problem_list *list, size_t *at,
 		       struct listed_problem *ret_problem);
+/* Whether a listed problem needs an operator. */
 bool problem_list_has_any(const struct problem_list *list);
+/* Drops problems from the end until the list fits into PROBLEM_LIST_WIRE_BYTES. */
+struct problem_list problem_list_for_wire(struct problem_list list);
 /* Reads a list that another server has sent, and skips what it does not understand. */
 struct problem_list problem_list_parse(struct bytes text);
 

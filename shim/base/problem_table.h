@@ -74,7 +74,8 @@ enum severity {
 	  "Check the network, then run `kedge status` at the site. The hub and the site keep " \
 	  "serving, and they sync when they reconnect.") \
 	X(SITE_REFUSED, "KedgeSiteRefused", CRITICAL, \
-	  "Get a new token at the hub, then run `kedge join --replace -` here.") \
+	  "Follow the hub's advice. If it gives none, get a new token at the hub, then run " \
+	  "`kedge join --replace -` here.") \
 	X(SITE_DUPLICATE, "KedgeSiteDuplicate", CRITICAL, \
 	  "`kedge status` at the hub shows its address. Shut it down, or run `kedge status` on " \
 	  "it for the remedy. This problem ends 30 minutes after its last attempt to connect.") \
@@ -102,7 +103,7 @@ enum severity {
 	X(NOT_REPLICATED, "KedgeNotReplicated", INFO, \
 	  "`kedge status` at the hub that serves the site names them and the causes.") \
 	X(PREFIX_MISMATCH, "KedgePrefixMismatch", CRITICAL, \
-	  "Set `registry:` in the sync rules to the `--etcd-prefix` of the API server.") \
+	  "Run `kedge status` to see which `registry:` the rule files need.") \
 	X(POD_ACCESS_BROKEN, "KedgePodAccessBroken", WARNING, \
 	  "Run `kedge status` to see the cause.") \
 	X(CONFLICT_JOURNAL_FULL, "KedgeConflictJournalFull", WARNING, \

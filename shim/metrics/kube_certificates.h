@@ -11,6 +11,8 @@
 #ifndef SHIM_METRICS_KUBE_CERTIFICATES_H
 #define SHIM_METRICS_KUBE_CERTIFICATES_H
 
+#include "shim/base/thresholds.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -19,7 +21,7 @@
 #define KUBE_SOONEST_MAX 32
 #define KUBE_PATH_BYTES 256
 #define KUBE_TEXT_BYTES 2048
-#define KUBE_SOON_S (INT64_C(90) * 86400) /* left: time to plan a restart */
+#define KUBE_SOON_S (THRESHOLD_CONTROL_PLANE_DAYS * DAY_S)
 
 struct kube_certificate {
 	char path[KUBE_PATH_BYTES];

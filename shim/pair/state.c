@@ -201,14 +201,8 @@ void pair_state_mark(const char *data_dir)
 /* Without its state, a member would serve alone beside its peer. */
 static enum err report_lost(const char *path, char *problem)
 {
-	return problem_say(
-		problem, ERR_DAMAGED,
-		"%.100s is missing or corrupt, so this member does not know whether it may lead. "
-		"If the other member has the data, run `kedge pair leave` here, which renames the "
-		"database to kedge.db.left-N, and join again with a token from `kedge pair "
-		"replace` on the other member. Only if that member is lost for good, remove "
-		"pair/state and pair/member to serve this database alone",
-		path);
+	return problem_say(problem, ERR_DAMAGED,
+			   "%.100s " PAIR_STATE_LOST_CAUSE ". " PAIR_STATE_LOST_REMEDY, path);
 }
 
 enum err pair_state_open(const char *data_dir, struct pair_state *ret_state,

@@ -208,6 +208,19 @@ static const char *check_disk(const struct http_endpoints *endpoints)
 	return endpoints->is_stalled(endpoints->context) ? "a commit is stalled on the disk" : NULL;
 }
 
+/* A later outage passes, because it affects all hubs, and sites should learn why they are refused. */
+static const char *check_hub_etcd(const struct http_endpoints *endpoints)
+{
+	return endpoints->awaits_etcd(endpoints->context) ? "this hub has not reached its etcd yet"
+							  : NULL;
+}
+
+static bool is_offered(const struct check *check, const struct http_endpoints *endpoints)
+{
+	return (check->run != check_disk || endpoints->is_stalled) &&
+	       (check->run != check_hub_etcd || endpoints->awaits_etcd);
+}
+
 static const struct check checks[] = {
 	{"livez", "serializable_read", check_serializable_read},
 	{"readyz", "data_corruption", check_corruption},
@@ -215,6 +228,7 @@ static const struct check checks[] = {
 	{"readyz", "linearizable_read", check_linearizable_read},
 	{"readyz", "non_learner", check_non_learner},
 	{"readyz", "disk", check_disk},
+	{"readyz", "hub_etcd", check_hub_etcd},
 };
 
 #define CHECK_COUNT (sizeof(checks) / sizeof(checks[0]))
@@ -271,7 +285,8 @@ static void serve_checks(struct exchange *exchange, const char *type, const char
 	if (!is_get(exchange))
 		return;
 	for (size_t i = 0; i < CHECK_COUNT; i++) {
-		if (strcmp(checks[i].type, type) != 0)
+		if (strcmp(checks[i].type, type) != 0 ||
+		    !is_offered(&checks[i], exchange->endpoints))
 			continue;
 		if (name && strcmp(checks[i].name, name) != 0)
 			continue;
@@ -299,7 +314,7 @@ static bool try_checks(struct exchange *exchange, const char *path)
 
 		if (path[0] != '/' || strncmp(path + 1, checks[i].type, size) != 0)
 			continue;
-		if (checks[i].run == check_disk && !exchange->endpoints->is_stalled)
+		if (!is_offered(&checks[i], exchange->endpoints))
 			continue;
 		if (!path[1 + size]) {
 			serve_checks(exchange, checks[i].type, NULL);

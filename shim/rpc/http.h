@@ -34,6 +34,8 @@ struct http_endpoints {
 	bool (*refuses)(void *context, struct store_obstacle *ret_obstacle);
 	/* Whether a commit waits for this machine's disk for long; NULL: no /readyz/disk. */
 	bool (*is_stalled)(void *context);
+	/* Whether a hub has yet to reach its etcd; NULL: there is no check hub_etcd. */
+	bool (*awaits_etcd)(void *context);
 	/* Whether authentication locks out clients; may be NULL. */
 	bool (*locks_out)(void *context);
 	void *context;

@@ -82,24 +82,23 @@ bool access_account_from_secret(struct access_account *account, struct bytes sec
 	bool is_complete;
 
 	if (!secret.size)
-		return access_fail(
-			error, HTTP_STATUS_SERVICE_UNAVAILABLE,
-			"the site has no " SECRET
-			". At the site, run `kubectl apply -f /usr/share/kedge/pod-access.yaml`");
+		return access_unavailable(
+			error,
+			"At the site, run `kubectl apply -f /usr/share/kedge/pod-access.yaml`",
+			"the site has no " SECRET);
 	result = object_json_decode(secret, NULL, &object);
 	if (result != OBJECT_JSON_OK)
-		return access_fail(error, HTTP_STATUS_SERVICE_UNAVAILABLE,
-				   "the site cannot read its " SECRET
-				   ": %s. Save the entries token and ca.crt as files at the site, "
-				   "and set `pod-access-token-dir`",
-				   object_json_problem(result));
+		return access_unavailable(error,
+					  "Save the entries token and ca.crt as files at the site, "
+					  "and set `pod-access-token-dir`",
+					  "the site cannot read its " SECRET ": %s",
+					  object_json_problem(result));
 	is_complete = take_entry(account, object.json, "token", take_token) &&
 		      take_entry(account, object.json, "ca.crt", take_ca);
 	json_decref(object.json);
 	return is_complete ||
-	       access_fail(error, HTTP_STATUS_SERVICE_UNAVAILABLE,
-			   "the site's " SECRET " lacks a valid token or ca.crt. Check that "
-			   "kube-controller-manager runs at the site");
+	       access_unavailable(error, "Check that kube-controller-manager runs at the site",
+				  "the site's " SECRET " lacks a valid token or ca.crt");
 }
 
 bool access_account_from_directory(struct access_account *account, struct token_files **files,
@@ -118,12 +117,12 @@ bool access_account_from_directory(struct access_account *account, struct token_
 		snprintf(path, sizeof(path), "%s/%s", directory, entries[i].name);
 		reason = token_files_read(files, path, &text);
 		if (reason || !entries[i].take(account, text))
-			return access_fail(
-				error, HTTP_STATUS_SERVICE_UNAVAILABLE,
-				"the site cannot use %.200s: %s. Save the decoded entry %s of "
-				"the " SECRET " there as ASCII text that kedge may read",
-				path, reason ? strerror(reason) : "its content is not valid",
-				entries[i].name);
+			return access_unavailable(
+				error,
+				"Save the decoded entry of that name from the " SECRET
+				" there, as ASCII text that kedge may read",
+				"the site cannot use %.200s: %s", path,
+				reason ? strerror(reason) : "its content is not valid");
 	}
 	return true;
 }

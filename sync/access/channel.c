@@ -38,9 +38,10 @@ static void close_session(struct access_session *session, const struct access_er
 void access_channel_fini(struct access_channel *channel)
 {
 	static const struct access_error broken = {
-		HTTP_STATUS_SERVICE_UNAVAILABLE,
-		"the connection between the site and the hub ended. The command may have started, "
-		"so check its effect before you repeat it"};
+		.status = HTTP_STATUS_SERVICE_UNAVAILABLE,
+		.text = "the connection between the site and the hub ended. The command may have "
+			"started, "
+			"so check its effect before you repeat it"};
 
 	list_for_each_safe (node, next, &channel->sessions)
 		close_session(container_of(node, struct access_session, node), &broken);
@@ -165,7 +166,8 @@ static void receive_data(struct access_channel *channel, struct access_session *
 			 const struct access_message *message)
 {
 	static const struct access_error overrun = {
-		HTTP_STATUS_BAD_GATEWAY, "the peer sent data that the session could not accept"};
+		.status = HTTP_STATUS_BAD_GATEWAY,
+		.text = "the peer sent data that the session could not accept"};
 	struct access_message ack = {.session = message->session,
 				     .step = ACCESS_ACK,
 				     .received = (uint32_t)message->data.size};

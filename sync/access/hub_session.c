@@ -67,11 +67,13 @@ static ssize_t write_client(struct access_session *session, struct bytes data)
 static void on_timeout(struct loop_timer *timer)
 {
 	static const struct access_error silent = {
-		HTTP_STATUS_GATEWAY_TIMEOUT,
-		"the site did not answer in time, but the command may still start. Its connection "
-		"may be busy with sync; check `kedge status`"};
-	static const struct access_error unsent = {HTTP_STATUS_GATEWAY_TIMEOUT,
-						   "the client left before all its input was sent"};
+		.status = HTTP_STATUS_GATEWAY_TIMEOUT,
+		.text = "the site did not answer in time, but the command may still start. Its "
+			"connection "
+			"may be busy with sync; check `kedge status`"};
+	static const struct access_error unsent = {
+		.status = HTTP_STATUS_GATEWAY_TIMEOUT,
+		.text = "the client left before all its input was sent"};
 	struct access_session *session = &container_of(timer, struct hub_session, timer)->session;
 
 	access_session_end(session, session->is_accepted ? &unsent : &silent);
@@ -118,8 +120,8 @@ static void on_closed(uv_handle_t *handle)
 
 static void close_client(struct access_session *session, const struct access_error *error)
 {
-	static const struct access_error unanswered = {HTTP_STATUS_BAD_GATEWAY,
-						       "the session ended without a response"};
+	static const struct access_error unanswered = {
+		.status = HTTP_STATUS_BAD_GATEWAY, .text = "the session ended without a response"};
 	struct hub_session *hub = owner_of(session);
 
 	access_usage_ended(&hub->usage, session, error);
@@ -137,8 +139,8 @@ void hub_session_start(struct loop *loop, struct access_channel *channel, int fd
 						      .wait = wait_for_client,
 						      .accepted = on_accepted,
 						      .close = close_client};
-	static const struct access_error no_memory = {HTTP_STATUS_SERVICE_UNAVAILABLE,
-						      "the hub is out of memory"};
+	static const struct access_error no_memory = {.status = HTTP_STATUS_SERVICE_UNAVAILABLE,
+						      .text = "the hub is out of memory"};
 	struct hub_session *hub = calloc(1, sizeof(*hub));
 
 	if (!hub || uv_poll_init(loop_uv(loop), &hub->poll, fd)) {

@@ -65,6 +65,19 @@ bool access_fail(struct access_error *error, unsigned status, const char *format
 	return false;
 }
 
+bool access_unavailable(struct access_error *error, const char *remedy, const char *format, ...)
+{
+	char cause[PROBLEM_BYTES];
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(cause, sizeof(cause), format, arguments);
+	va_end(arguments);
+	error->cause_size = (int)strlen(cause);
+	error->remedy = remedy;
+	return access_fail(error, HTTP_STATUS_SERVICE_UNAVAILABLE, "%s. %s", cause, remedy);
+}
+
 const char *access_verb_name(enum access_verb verb)
 {
 	return verb_names[verb];

@@ -24,10 +24,16 @@ struct access_policy {
 struct access_error {
 	unsigned status; /* of HTTP */
 	char text[PROBLEM_BYTES];
+	int cause_size;	    /* of the part of `text` before the remedy */
+	const char *remedy; /* static; only access_unavailable() sets these two */
 };
 
 /* Fills in the error, and returns false. */
 bool access_fail(struct access_error *error, unsigned status, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
+/* The same for a fault in the site's set-up, which is also one of its problems. */
+bool access_unavailable(struct access_error *error, const char *remedy, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
 const char *access_verb_name(enum access_verb verb);

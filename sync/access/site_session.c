@@ -184,10 +184,11 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 static void on_timeout(struct loop_timer *timer)
 {
 	static const struct access_error silent = {
-		HTTP_STATUS_GATEWAY_TIMEOUT, "the site's API server did not answer in time. Check "
-					     "that it runs, and that it can reach the Pod's node"};
-	static const struct access_error unread = {HTTP_STATUS_GATEWAY_TIMEOUT,
-						   "the Pod did not read all its input"};
+		.status = HTTP_STATUS_GATEWAY_TIMEOUT,
+		.text = "the site's API server did not answer in time. Check "
+			"that it runs, and that it can reach the Pod's node"};
+	static const struct access_error unread = {.status = HTTP_STATUS_GATEWAY_TIMEOUT,
+						   .text = "the Pod did not read all its input"};
 	struct access_session *session = &container_of(timer, struct site_session, timer)->session;
 
 	access_session_end(session, session->is_accepted ? &unread : &silent);

@@ -183,7 +183,8 @@ static bool take_site(struct workspace *work, struct site_view *view)
 	site->has_held_at_hub = object_json_integer(object, "status.held") > 0;
 	site->allows_unencrypted = unencrypted && !strcmp(unencrypted, "allow");
 	/* Sites began to report their health and to separate revisions in the same release. */
-	site->separates_revisions = healthy && !object_json_is(healthy, "status", "Unknown");
+	site->separates_revisions = healthy && (!object_json_is(healthy, "status", "Unknown") ||
+						object_json_is(healthy, "reason", "NotChecked"));
 	view->values = site_values_of(work, site->name, annotations);
 	TEXT_SET(site->values, view->values.hash);
 	json_decref(object);

@@ -2,12 +2,10 @@
 #include "sync/host/health_pace.h"
 
 #include "shim/base/crc32c.h"
+#include "shim/base/thresholds.h"
 #include "sync/link/metered.h"
 
-/* The thresholds of the shipped alerts.  A stale value above them would raise a false alert. */
-#define SLOW_COMMIT_MS 1024
-#define UNSENT_S 300
-
+/* A stale value above a threshold would raise a false alert. */
 static uint32_t digest_of(const struct health *health)
 {
 	const int64_t urgent[] = {
@@ -15,8 +13,8 @@ static uint32_t digest_of(const struct health *health)
 		health->corrupt_alarm,
 		health->conflicts,
 		health->held,
-		health->slowest_commit_milliseconds > SLOW_COMMIT_MS,
-		health->unsent_seconds > UNSENT_S,
+		health->slowest_commit_milliseconds > THRESHOLD_COMMIT_MS,
+		health->unsent_seconds > THRESHOLD_LAG_S,
 	};
 
 	return crc32c(crc32c(0, bytes_of(urgent, sizeof(urgent))), health->problems);

@@ -2,6 +2,7 @@
 #include "sync/host/registry.h"
 
 #include "shim/base/log.h"
+#include "shim/base/slice.h"
 #include "sync/enrol/markers.h"
 #include "sync/host/internal.h"
 
@@ -10,6 +11,9 @@
 
 #define USUAL "/registry/"
 #define PARTS_MAX 1000 /* first parts of keys: a store with more is somebody else's */
+#define NESTED_DEPTH_MAX 6 /* parts of a prefix */
+#define NESTED_STEPS_MAX 1000 /* directories and keys that one search visits */
+#define NESTED_SEARCH_MS 10000
 
 struct look { /* at a store */
 	struct store_reader *reader;
@@ -20,6 +24,7 @@ struct look { /* at a store */
 	size_t object_count;
 	bool has_usual; /* objects below /registry/ */
 	bool has_keys;
+	int steps; /* of find_nested() */
 	enum err e;
 };
 
@@ -28,7 +33,7 @@ struct look { /* at a store */
 /* The first key from there on, in the arena; empty: there is none. */
 static struct bytes first_key(struct look *look, const char *folder, const char *rest)
 {
-	char from[2 * REGISTRY_BYTES];
+	char from[REGISTRY_NESTED_BYTES + REGISTRY_BYTES];
 	struct range_op op = {.end = BYTES_LITERAL("0"), .limit = 1, .keys_only = true};
 	struct range_result result = {0};
 
@@ -100,6 +105,63 @@ static void look_around(struct look *look)
 	}
 }
 
+static bool has_below(struct look *look, const char *folder, const char *rest)
+{
+	struct bytes key = first_key(look, folder, rest);
+
+	return slice_skip(&key, folder) && slice_skip(&key, rest);
+}
+
+/* Searches below `folder` for an apiserver whose prefix has several parts.  Such a prefix is only
+ * reported, because the names of an engine's records have room for one part. */
+static bool find_nested(struct look *look, const char *folder, int depth,
+			char ret_home[REGISTRY_NESTED_BYTES])
+{
+	char next[REGISTRY_NESTED_BYTES];
+
+	snprintf(next, sizeof(next), "%s", folder);
+	if (depth > 1 && (has_below(look, folder, "masterleases/") ||
+			  has_below(look, folder, "ranges/servicenodeports"))) {
+		memcpy(ret_home, next, sizeof(next));
+		return true;
+	}
+	while (depth < NESTED_DEPTH_MAX && look->steps++ < NESTED_STEPS_MAX) {
+		struct bytes key = first_key(look, next, ""), rest = key;
+		const uint8_t *slash;
+		size_t size;
+
+		if (!slice_skip(&rest, folder))
+			return false;
+		slash = memchr(rest.data, '/', rest.size);
+		size = slash ? (size_t)(slash + 1 - key.data) : key.size;
+		if (size + 2 > sizeof(next) || memchr(key.data, 0, size))
+			return false;
+		snprintf(next, sizeof(next), "%.*s%s", (int)size, (const char *)key.data,
+			 slash ? "" : "\001");
+		if (!slash)
+			continue;
+		/* The objects of one resource would only use up the steps. */
+		if ((!depth || !rules_find_registry(key)) &&
+		    find_nested(look, next, depth + 1, ret_home))
+			return true;
+		next[size - 1]++;
+	}
+	return false;
+}
+
+static void search_nested(struct registry *registry, struct look *look)
+{
+	if (!registry->is_sure && daemon_now_ms() < registry->search_ms) {
+		registry->head = -1; /* the search must follow even if nothing else is written */
+		return;
+	}
+	registry->nested[0] = 0;
+	if (registry->is_sure || !look->has_keys)
+		return;
+	registry->search_ms = daemon_now_ms() + NESTED_SEARCH_MS;
+	find_nested(look, "/", 0, registry->nested);
+}
+
 /* One apiserver, or what looks like its objects where there is nothing else. */
 static const char *judge(const struct look *look)
 {
@@ -112,20 +174,31 @@ static const char *judge(const struct look *look)
 
 static void say_why(struct registry *registry, const struct look *look)
 {
+	const char *home = look->home_count > 1 ? look->homes[0] : registry->nested;
 	char why[sizeof(registry->why)] = "";
 
+	registry->remedy[0] = 0;
+	if (home[0])
+		snprintf(registry->remedy, sizeof(registry->remedy),
+			 "Choose the prefix to replicate, for example with `registry: %s` in the "
+			 "rule files of the hub and the site",
+			 home);
 	if (look->home_count > 1)
 		snprintf(why, sizeof(why),
-			 "the database has objects of several apiservers, under %s and %s. Choose "
-			 "the prefix to replicate, for example with `registry: %s` in the rule "
-			 "files of the hub and the site",
-			 look->homes[0], look->homes[1], look->homes[0]);
+			 "the database has objects of several apiservers, under %s and %s",
+			 look->homes[0], look->homes[1]);
+	else if (home[0])
+		snprintf(why, sizeof(why),
+			 "the apiserver's --etcd-prefix %s has several parts, and the sync rules "
+			 "do not name it",
+			 home);
 	else if (look->has_keys && !look->has_usual)
 		snprintf(why, sizeof(why),
 			 "no key looks like a Kubernetes object, under " USUAL
 			 " or under another single-segment --etcd-prefix");
 	if (why[0] && strcmp(why, registry->why) != 0)
-		log_warn("sync: no objects of this site are replicated", LOG_STRING("why", why));
+		log_warn("sync: no objects of this site are replicated", LOG_STRING("why", why),
+			 LOG_STRING("remedy", registry->remedy));
 	memcpy(registry->why, why, sizeof(why));
 }
 
@@ -147,13 +220,15 @@ static bool look_again(struct sync_daemon *daemon)
 	if (!look.e)
 		found = judge(&look);
 	if (!look.e && !found[0])
+		search_nested(registry, &look);
+	if (!look.e && !found[0])
 		say_why(registry, &look);
 	arena_fini(&look.arena);
 	store_reader_free(look.reader);
 	if (!found[0])
 		return false;
 	snprintf(registry->prefix, sizeof(registry->prefix), "%.*s", (int)strlen(found) - 1, found);
-	registry->why[0] = 0;
+	registry->why[0] = registry->remedy[0] = 0;
 	registry->is_sure = true;
 	return true;
 }
@@ -241,12 +316,30 @@ static void replace(struct sync_daemon *daemon, struct daemon_site *site)
 	links_kick(daemon->links);
 }
 
+/* A reload can add or remove `registry:`. */
+static void judge_rule_file(struct registry *registry, bool names_prefix)
+{
+	if (!names_prefix && !registry->prefix[0])
+		return;
+	registry->why[0] = registry->remedy[0] = 0;
+	registry->head = -1;
+	if (!names_prefix || !registry->prefix[0])
+		return;
+	snprintf(registry->why, sizeof(registry->why),
+		 "`registry:` was added to the rule file after the prefix %s was detected",
+		 registry->prefix);
+	snprintf(registry->remedy, sizeof(registry->remedy), "Remove that line");
+}
+
 void registry_tick(struct sync_daemon *daemon)
 {
 	struct registry *registry = &daemon->registry;
 	struct daemon_site *site = daemon_only_site(daemon);
 
-	if (!site || site->is_replaced || is_said(daemon, site))
+	if (!site || site->is_replaced)
+		return;
+	judge_rule_file(registry, is_said(daemon, site));
+	if (is_said(daemon, site))
 		return;
 	if (!registry->is_sure && !site->is_removed &&
 	    registry->head != store_settled(daemon->store))

@@ -18,12 +18,16 @@ struct sync_daemon;
 struct sync_site_config;
 
 #define REGISTRY_BYTES 64
+#define REGISTRY_NESTED_BYTES 200
 
 struct registry {
-	char prefix[REGISTRY_BYTES]; /* "/k0s"; "": the usual one */
-	bool is_sure;		     /* the apiserver was seen there */
-	int64_t head;		     /* of the last look */
-	char why[512];		     /* nothing travels, and what to do; or "" */
+	char prefix[REGISTRY_BYTES];	    /* "/k0s"; "": the usual one */
+	bool is_sure;			    /* the apiserver was seen there */
+	int64_t head;			    /* of the last look */
+	int64_t search_ms;		    /* of the next search for a prefix with several parts */
+	char nested[REGISTRY_NESTED_BYTES]; /* what the last search found; or "" */
+	char why[512];			    /* why no object is replicated; or "" */
+	char remedy[512];		    /* "" unless an apiserver is affected */
 };
 
 /* A site's, before its engine is made. */

@@ -15,7 +15,6 @@
 #define SYNC_HOST_SITE_H
 
 #include "shim/base/list.h"
-#include "shim/base/problem_list.h"
 #include "shim/net/loop.h"
 #include "sync/engine/engine.h"
 #include "sync/enrol/name.h"
@@ -109,7 +108,6 @@ struct sync_site_counters {
 	int64_t even_ms; /* wall, when a peer was last seen to lack nothing; 0: never */
 	struct root_watch root;
 	int64_t held_at_peer; /* keys with held changes, as the peer last reported them */
-	struct problem_list problems_at_peer; /* likewise */
 };
 
 /* The daemon's files read it; site.c and site_links.c write it. */

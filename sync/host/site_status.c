@@ -269,7 +269,8 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 		if (daemon->registry.prefix[0])
 			out_format(out, "etcd-prefix", "%s", daemon->registry.prefix);
 		if (daemon->registry.why[0])
-			out_format(out, "nothing-travels", "%s", daemon->registry.why);
+			out_format(out, "nothing-travels", "%s%s%s", daemon->registry.why,
+				   daemon->registry.remedy[0] ? ". " : "", daemon->registry.remedy);
 		out_time(out, "certificate-expires", daemon->identity.expires_s * 1000);
 	}
 }
@@ -286,6 +287,8 @@ static void put_brief_conn(struct out *out, const struct sync_conn *conn)
 		   is_in_sync ? "in sync" : conn_status(&conn->status, conn->history->cause));
 	if (conn->history->cause)
 		out_format(out, "stalled", "%s", stall_cause_name(conn->history->cause));
+	if (conn->status.too_large[0])
+		out_format(out, "too-large-for-peer", "%s", conn->status.too_large);
 	out_number(out, "lag-revisions", is_in_sync ? 0 : conn->status.lag_revisions);
 	out_number(out, "lag-ms", is_in_sync ? 0 : conn->history->lag_ms);
 }
@@ -311,8 +314,6 @@ static void put_brief(struct out *out, struct daemon_site *site)
 	if (counters->held_at_peer)
 		out_number(out, "held-at-site", counters->held_at_peer);
 	held_summary_put(site->site->engine, out);
-	if (counters->problems_at_peer.text[0])
-		out_format(out, "site-problems", "%s", counters->problems_at_peer.text);
 	if (engine_namespaces(site->site->engine)[0])
 		out_format(out, "namespaces", "%s", engine_namespaces(site->site->engine));
 	if (counters->conflicts.deletes)
@@ -335,6 +336,8 @@ void status_put_briefs(struct sync_daemon *daemon, struct out *out)
 		if (site->is_hosted)
 			put_brief(out, site);
 	}
+	list_for_each (node, &daemon->missing)
+		put_missing(out, container_of(node, struct missing_site, node));
 	out_end(out);
 }
 

@@ -10,6 +10,7 @@
 #include "sync/hub/etcd/published_rules.h"
 #include "sync/hub/etcd/site_ownership.h"
 #include "sync/hub/hub.h"
+#include "sync/hub/site_problems.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -55,6 +56,7 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 		.name = site->site->name,
 		.profile = "twin",
 		.state = state_of(site, conn),
+		.health = conn ? CARD_NOT_REPORTED : CARD_NOT_CONNECTED,
 		.linked_since_ms = conn ? conn->since_ms : 0,
 		.last_sync_ms = counters->even_ms,
 		.lag_s = history ? history->lag_ms / 1000 : 0,
@@ -62,7 +64,6 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 		.conflicts = counters->conflicts.open,
 		.held = counters->conflicts.held,
 		.held_at_site = counters->held_at_peer,
-		.problems = counters->problems_at_peer,
 		.namespaces = engine_namespaces(site->site->engine),
 		.is_partial = twin_state_of(site->site->engine) == TWIN_PARTIAL,
 		.root_ms = counters->root.wall_ms,
@@ -82,7 +83,7 @@ static bool is_other_state(const struct site_card *a, const struct site_card *b)
 	return a->state != b->state || a->cause != b->cause || a->is_partial != b->is_partial ||
 	       a->root_is_equal != b->root_is_equal || !a->root_ms != !b->root_ms ||
 	       !a->held_at_site != !b->held_at_site || !a->held != !b->held ||
-	       a->namespaces_sum != b->namespaces_sum ||
+	       a->health != b->health || a->namespaces_sum != b->namespaces_sum ||
 	       strcmp(a->problems.text, b->problems.text) != 0;
 }
 
@@ -185,9 +186,14 @@ static void start(struct sync_hub *hub, const char *name, struct daemon_site *si
 
 static bool write_of(struct sync_hub *hub, struct daemon_site *site, int64_t now_ms)
 {
+	const struct fleet_site *listed;
+
 	if (site->is_hosted && !ownership_has(hub->etcd, site->site->name))
 		return false;
 	make_card(site, &hub->cards.card);
+	listed = site->is_removed ? NULL : fleet_refresh(hub->fleet, site);
+	if (listed)
+		site_problems_fill_card(hub->fleet, listed, &hub->cards.card);
 	for (int place = 0; place < CARD_PLACES; place++) {
 		struct card_record *record = &site->cards[place];
 
@@ -230,6 +236,8 @@ static void write_reported(struct sync_hub *hub, const struct fleet_site *last, 
 		struct reported_card *reported = &fleet->sites[i].reported;
 		const char *name = fleet->sites[i].enrolled.name;
 
+		if (reported->is_valid && reported->card.state != CARD_UNKNOWN)
+			site_problems_fill_card(fleet, &fleet->sites[i], &reported->card);
 		if (!reported->is_valid || !is_due(&reported->record, &reported->card, now_ms) ||
 		    daemon_find_site(hub->daemon, name) || !ownership_has(hub->etcd, name))
 			continue;

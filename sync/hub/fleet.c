@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/hub/fleet.h"
 
+#include "shim/base/crc32c.h"
+#include "shim/base/thresholds.h"
 #include "sync/engine/review/review_twin.h"
 #include "sync/host/peer_history.h"
 #include "sync/host/refusal.h"
-#include "sync/hub/etcd/hub_peers.h"
 #include "sync/hub/etcd/state.h"
+#include "sync/hub/fleet_rows.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,6 +38,8 @@ static void take(const struct fleet *before, const struct enrol_site *enrolled,
 
 	if (known && !memcmp(&known->enrolled.cluster, &enrolled->cluster, sizeof(struct site)))
 		*site = *known;
+	if (before->ticks && site->enrolled.state != SITE_JOINED)
+		site->expected_ms = daemon_now_ms() + THRESHOLD_REBOOT_S * MS_PER_SECOND;
 	site->enrolled = *enrolled;
 	site->health.version = bytes_of(NULL, 0); /* it stands in `version` */
 }
@@ -97,6 +101,7 @@ static void look_at(struct fleet *fleet, const struct sync_conn *conn)
 	if (!site)
 		return;
 	site->is_linked = true;
+	site->has_too_large_key = conn->status.too_large[0];
 	site->is_even = conn->status.is_even;
 	site->seen_ms = daemon_wall_ms();
 	site->lag_revisions = conn->status.lag_revisions;
@@ -116,12 +121,22 @@ static void look_at_history(struct fleet *fleet, const struct peer_history *hist
 		site->lag_ms = history->lag_ms;
 }
 
-static void look_at_engine(struct fleet *fleet, const struct sync_site *engine)
+static struct fleet_site *site_of_engine(struct fleet *fleet, const char *name)
 {
-	struct fleet_site *site =
-		fleet_find(fleet, fleet->daemon->hub ? engine->name : FLEET_HUB_NAME);
+	if (!fleet->daemon->hub)
+		return fleet_find(fleet, FLEET_HUB_NAME);
+	return name[0] ? fleet_find(fleet, name) : &fleet->shared;
+}
+
+const struct fleet_site *fleet_refresh(struct fleet *fleet, const struct daemon_site *served)
+{
+	const struct sync_site *engine = served->site;
+	struct fleet_site *site = site_of_engine(fleet, engine->name), *copied;
 
 	if (site) {
+		site->is_engine_dead = !served->is_removed && sync_site_failure(engine);
+		site->has_other_hash =
+			engine->counters.root.wall_ms && !engine->counters.root.is_equal;
 		site->held_deletes = engine->counters.conflicts.deletes;
 		held_summary_of(engine->engine, &site->holds);
 		site->is_linked = site->is_linked_elsewhere = site->is_elsewhere = false;
@@ -131,55 +146,22 @@ static void look_at_engine(struct fleet *fleet, const struct sync_site *engine)
 		site->has_duplicate = site->has_duplicate_elsewhere = false;
 		site->reported = (struct reported_card){.is_valid = false};
 	}
-	site = boxes_has_other(&engine->boxes) ? fleet_find(fleet, engine->boxes.name) : NULL;
-	if (site)
-		site->has_duplicate = true;
+	copied = boxes_has_other(&engine->boxes) ? fleet_find(fleet, engine->boxes.name) : NULL;
+	if (copied)
+		copied->has_duplicate = true;
 	list_for_each (node, &engine->histories)
 		look_at_history(fleet, container_of(node, struct peer_history, node));
 	list_for_each (node, &engine->conns)
 		look_at(fleet, container_of(node, struct sync_conn, node));
+	return site;
 }
 
-static bool row_says(const json_t *row, const char *name, const char *value)
+static void look_at_missing(struct fleet *fleet, const struct missing_site *missing)
 {
-	const char *text = json_string_value(json_object_get(row, name));
+	struct fleet_site *site = site_of_engine(fleet, missing->enrolled.name);
 
-	return text && !strcmp(text, value);
-}
-
-/* A site that another hub serves must not appear as disconnected on this hub's status page. */
-static void read_reports(struct fleet *fleet)
-{
-	json_t *rows = hub_peers_sites(fleet->etcd);
-	bool is_fresh = rows && !hub_peers_etcd_warning(fleet->etcd);
-	bool is_whole = is_fresh && hub_peers_are_reports_whole(fleet->etcd);
-
-	for (size_t i = 0; rows && i < fleet->count; i++) {
-		struct fleet_site *site = &fleet->sites[i];
-		const json_t *row = json_object_get(rows, site->enrolled.name);
-		enum stall_cause cause =
-			stall_cause_named(json_string_value(json_object_get(row, "stalled")));
-
-		site->stall_elsewhere = cause && is_fresh ? stall_cause_text(cause) : NULL;
-		site->is_linked_elsewhere = row_says(row, "state", "linked");
-		site->has_duplicate_elsewhere = json_object_get(row, "kept-out");
-		if (site->enrolled.profile == PROFILE_TWIN)
-			reported_card_make(&site->reported, &site->enrolled, row,
-					   row ? is_fresh : is_whole,
-					   pause_is_on(fleet->daemon, site->enrolled.name));
-		if (!row)
-			continue;
-		site->held_deletes = json_integer_value(json_object_get(row, "deletions-pending"));
-		held_summary_read(row, &site->holds);
-		site->unreplicated = json_integer_value(json_object_get(row, "not-replicated"));
-		if (!site->is_linked_elsewhere)
-			continue;
-		site->is_even = row_says(row, "status", "in sync");
-		site->seen_ms = daemon_wall_ms();
-		site->lag_revisions = json_integer_value(json_object_get(row, "lag-revisions"));
-		site->lag_ms = json_integer_value(json_object_get(row, "lag-ms"));
-	}
-	json_decref(rows);
+	if (site)
+		site->is_engine_dead = true;
 }
 
 /* The ring goes on by the monotonic clock, so that a clock that is set makes no gap. */
@@ -239,16 +221,36 @@ static void send_health(struct sync_conn *conn, const struct health *health)
 		engine_tell_health(conn->peer, health);
 }
 
+/* A server in a crash loop may never live until its next regular report, so a site reports its
+ * problems as soon as they change, and on each new connection. */
+static bool has_news_of_problems(struct fleet *fleet, const struct health *health)
+{
+	struct daemon_site *own = fleet->daemon->hub ? NULL : daemon_only_site(fleet->daemon);
+	const struct problem_list list = problem_list_parse(health->problems);
+	uint32_t before = fleet->told_problems;
+	const struct sync_conn *conn;
+
+	if (!own || list_is_empty(&own->site->conns))
+		return false;
+	conn = container_of(own->site->conns.next, struct sync_conn, node);
+	if (conn->status.ready)
+		fleet->told_problems = problem_list_has_any(&list)
+					       ? crc32c((uint32_t)conn->since_ms, health->problems)
+					       : 0;
+	return fleet->told_problems != before;
+}
+
 /* A site says how it is; and a hub, to sites that listen: one whose disk is full takes nothing from
  * them, and they can tell people why. */
 static void tell(struct fleet *fleet, bool is_time)
 {
 	struct health health = {0};
 
-	if (!fleet->daemon->options.health || (!is_time && !fleet->daemon->hub))
+	if (!fleet->daemon->options.health)
 		return;
 	fleet->daemon->options.health(fleet->daemon->options.health_context, &health);
-	if (!is_time && health.nospace_alarm == fleet->told_full)
+	if (!has_news_of_problems(fleet, &health) && !is_time &&
+	    health.nospace_alarm == fleet->told_full)
 		return;
 	fleet->told_full = health.nospace_alarm;
 	list_for_each (node, &fleet->daemon->sites) {
@@ -267,16 +269,19 @@ static void tell(struct fleet *fleet, bool is_time)
 	}
 }
 
-/* An older release reports its alarms only, so without them its problems are not known. */
-static struct problem_list problems_of(const struct health *health)
+/* It goes into metrics and onto pages: versions have no other characters. */
+void fleet_set_version(struct fleet_site *site, struct bytes version)
 {
-	struct problem_list problems = problem_list_parse(health->problems);
+	size_t i;
 
-	if (health->corrupt_alarm)
-		problem_list_add(&problems, "KedgeDataDamaged", true);
-	if (health->nospace_alarm)
-		problem_list_add(&problems, "KedgeDatabaseFull", true);
-	return problems;
+	for (i = 0; i < version.size && i < HEALTH_VERSION_BYTES_MAX; i++) {
+		char c = (char)version.data[i];
+		bool is_good = strchr("0123456789.-+~_", c) || (c >= 'a' && c <= 'z') ||
+			       (c >= 'A' && c <= 'Z');
+
+		site->version[i] = (char)(c && is_good ? c : '?');
+	}
+	site->version[i] = 0;
 }
 
 void fleet_hear(struct fleet *fleet, const struct sync_conn *conn, const struct health *health)
@@ -288,20 +293,23 @@ void fleet_hear(struct fleet *fleet, const struct sync_conn *conn, const struct 
 	conn->site->counters.held_at_peer = health->held;
 	site->health = *health;
 	site->health.version = site->health.problems = bytes_of(NULL, 0);
-	site->problems = conn->site->counters.problems_at_peer = problems_of(health);
+	site->problems = problem_list_parse(health->problems);
+	/* An older release reports only its alarms. */
+	site->lists_problems =
+		site->problems.text[0] || health->corrupt_alarm || health->nospace_alarm;
 	site->told_ms = daemon_wall_ms();
 	if (fleet->daemon->hub && site->enrolled.profile == PROFILE_SHARED)
 		site->holds =
 			(struct held_summary){.count = health->held, .reported_ms = site->told_ms};
-	/* It goes into metrics and onto pages: versions have no other characters. */
-	for (size_t i = 0; i < health->version.size; i++) {
-		char c = (char)health->version.data[i];
-		bool is_good = strchr("0123456789.-+~_", c) || (c >= 'a' && c <= 'z') ||
-			       (c >= 'A' && c <= 'Z');
+	fleet_set_version(site, health->version);
+}
 
-		site->version[i] = (char)(c && is_good ? c : '?');
-	}
-	site->version[health->version.size] = 0;
+void fleet_init(struct fleet *fleet, struct sync_daemon *daemon, struct hub_etcd *etcd,
+		const struct sync_hub *hub)
+{
+	*fleet = (struct fleet){.daemon = daemon, .etcd = etcd, .hub = hub};
+	etcd->complete_row = fleet_rows_complete;
+	etcd->row_context = fleet;
 }
 
 void fleet_tick(struct fleet *fleet)
@@ -309,10 +317,11 @@ void fleet_tick(struct fleet *fleet)
 	if (fleet->ticks % LIST_TICKS == 0)
 		look_at_list(fleet);
 	if (fleet->ticks % (LIST_TICKS + fleet->count / SITES_PER_TICK) == 0)
-		read_reports(fleet);
+		fleet_rows_read(fleet);
 	for (size_t i = 0; i < fleet->count; i++) {
 		fleet->sites[i].is_linked = fleet->sites[i].is_linked_elsewhere;
 		fleet->sites[i].has_duplicate = fleet->sites[i].has_duplicate_elsewhere;
+		fleet->sites[i].is_engine_dead = fleet->sites[i].is_engine_dead_elsewhere;
 		fleet->sites[i].traffic =
 			links_traffic(fleet->daemon->links, fleet->sites[i].enrolled.name);
 		fleet->sites[i].stall = fleet->sites[i].stall_elsewhere;
@@ -321,7 +330,9 @@ void fleet_tick(struct fleet *fleet)
 			fleet->etcd->membership && fleet->sites[i].enrolled.profile == PROFILE_TWIN;
 	}
 	list_for_each (node, &fleet->daemon->sites)
-		look_at_engine(fleet, container_of(node, struct daemon_site, node)->site);
+		fleet_refresh(fleet, container_of(node, struct daemon_site, node));
+	list_for_each (node, &fleet->daemon->missing)
+		look_at_missing(fleet, container_of(node, struct missing_site, node));
 	remember(fleet);
 	tell(fleet,
 	     has_news_of_held(fleet) || needs_keepalive(fleet) || fleet->ticks % TELL_TICKS == 0);
@@ -330,6 +341,7 @@ void fleet_tick(struct fleet *fleet)
 
 void fleet_forget(struct fleet *fleet)
 {
+	fleet->shared = (struct fleet_site){0};
 	fleet->count = 0;
 	fleet->ticks = 0;
 	fleet->slot = 0;

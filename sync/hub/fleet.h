@@ -33,6 +33,11 @@ struct fleet_site {
 	bool is_linked_elsewhere; /* by that hub's latest report */
 	bool has_duplicate;	  /* a second machine with its identity was rejected recently */
 	bool has_duplicate_elsewhere;
+	bool is_engine_dead;
+	bool is_engine_dead_elsewhere;
+	bool has_other_hash;	       /* the last comparison of state hashes found a difference */
+	bool has_too_large_key;	       /* for the peer */
+	bool lists_problems;	       /* its release reports them, and it has done so */
 	const char *refusal;	       /* at a site: the daemon's refusal_text() */
 	struct reported_card reported; /* while this hub does not serve it */
 	int64_t held_deletes;	       /* of its twin here: they wait for a person */
@@ -43,7 +48,8 @@ struct fleet_site {
 	struct ip_traffic traffic; /* links_traffic() */
 	const char *stall;	   /* static text: why replication is stalled; or NULL */
 	const char *stall_elsewhere;
-	int64_t seen_ms; /* wall, when it was last linked; 0: not since this server started */
+	int64_t seen_ms;     /* wall, when it was last linked; 0: not since this server started */
+	int64_t expected_ms; /* monotonic; a site that has just joined may be absent until then */
 	struct held_summary holds;
 	struct health health;
 	char version[HEALTH_VERSION_BYTES_MAX + 1];
@@ -54,20 +60,30 @@ struct fleet_site {
 	uint32_t lags[FLEET_SLOTS];
 };
 
+struct daemon_site;
 struct sync_conn;
+struct sync_hub;
 
 struct fleet {
 	struct sync_daemon *daemon;
 	struct hub_etcd *etcd;
+	const struct sync_hub *hub;
+	struct fleet_site shared; /* at a hub: the one engine of all shared sites */
 	struct fleet_site *sites; /* by name */
 	size_t count;
 	unsigned ticks;
-	int64_t told_full;  /* a hub's own alarm, as its sites know it */
-	bool told_held;	    /* whether a site holds changes, as its hub knows it */
-	int64_t first_slot; /* since when there are lags */
+	int64_t told_full;	/* a hub's own alarm, as its sites know it */
+	bool told_held;		/* whether a site holds changes, as its hub knows it */
+	uint32_t told_problems; /* a digest of what a site has told its hub; 0: no problem */
+	int64_t first_slot;	/* since when there are lags */
 	int64_t slot;
 };
 
+void fleet_init(struct fleet *fleet, struct sync_daemon *daemon, struct hub_etcd *etcd,
+		const struct sync_hub *hub);
+/* Updates the site of this engine ahead of the next tick, and returns it, or NULL. */
+const struct fleet_site *fleet_refresh(struct fleet *fleet, const struct daemon_site *served);
+void fleet_set_version(struct fleet_site *site, struct bytes version);
 /* Once a second. */
 void fleet_tick(struct fleet *fleet);
 /* Replaces the tick while this member of a pair does not lead: what it saw is out of date. */

@@ -2,6 +2,7 @@
 /* fleet_metrics.c - kedge_site_*: the health of a hub's sites, each with its name. */
 #include "sync/host/site_metric.h"
 #include "sync/hub/fleet.h"
+#include "sync/hub/site_problems.h"
 
 struct figure {
 	const char *name;
@@ -108,20 +109,21 @@ static bool write_versions(const struct fleet *fleet, struct buffer *out)
 static bool write_problems(const struct fleet *fleet, struct buffer *out)
 {
 	bool fits = metric_head(out, "kedge_site_", "problem",
-				"1 for each problem that the site last reported. The labels are "
+				"1 for each problem of the site or its link. The labels are "
 				"site, severity, and problem, which names an alert.");
 
 	for (size_t i = 0; fits && i < fleet->count; i++) {
 		const struct fleet_site *site = &fleet->sites[i];
+		const struct problem_list problems = site_problems_summary(fleet, site);
 		struct listed_problem problem;
 
 		for (size_t at = 0;
-		     fits && is_ours(site) && problem_list_next(&site->problems, &at, &problem);)
+		     fits && is_ours(site) && problem_list_next(&problems, &at, &problem);)
 			fits = buffer_append_format(out,
 						    "kedge_site_problem{site=\"%s\",problem=\"%s\","
 						    "severity=\"%s\"} 1\n",
 						    site->enrolled.name, problem.name,
-						    problem_severity(&problem));
+						    severity_name(problem.severity));
 	}
 	return fits;
 }

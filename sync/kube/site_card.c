@@ -88,29 +88,25 @@ static json_t *make_condition(const struct card_condition *condition, const json
 		"observedGeneration", 1);
 }
 
-static struct card_condition judge_health(const struct site_card *card)
-{
-	if (!card->linked_since_ms)
-		return (struct card_condition){
-			"Healthy", "Unknown", "NotConnected",
-			"The hub has no current report, because the site is not connected."};
-	if (problem_list_has_any(&card->problems))
-		return (struct card_condition){
-			"Healthy", "False", "ProblemsReported",
-			"The site reports problems. status.problems names their alerts."};
-	if (!card->problems.text[0])
-		return (struct card_condition){
-			"Healthy", "Unknown", "NotReported",
-			"The site has not reported its problems yet, or its release does not."};
-	return (struct card_condition){"Healthy", "True", "NoProblems",
-				       "The site reports no problem."};
-}
+static const struct card_condition healths[] = {
+	[CARD_NOT_CONNECTED] =
+		{"Healthy", "Unknown", "NotConnected",
+		 "The hub has no current report, because the site is not connected."},
+	[CARD_NOT_REPORTED] =
+		{"Healthy", "Unknown", "NotReported",
+		 "The site has not reported its problems yet, or its release does not."},
+	[CARD_NOT_CHECKED] = {"Healthy", "Unknown", "NotChecked",
+			      "A check of one of the site's machines has no current result."},
+	[CARD_PROBLEMS_REPORTED] = {"Healthy", "False", "ProblemsReported",
+				    "The site has problems. status.problems names their alerts."},
+	[CARD_NO_PROBLEMS] = {"Healthy", "True", "NoProblems", "The site reports no problem."},
+};
 
 static json_t *make_conditions(const struct site_card *card, const json_t *old, int64_t now_ms)
 {
 	const json_t *before = json_object_get(old, "conditions");
 	char message[MESSAGE_BYTES];
-	const struct card_condition healthy = judge_health(card);
+	const struct card_condition healthy = healths[card->health];
 	const struct card_condition ready = {"Ready",
 					     card->state == CARD_IN_SYNC ? "True" : "False",
 					     card_states[card->state], message};
@@ -126,7 +122,8 @@ static json_t *make_problems(const struct site_card *card)
 	struct listed_problem problem;
 
 	for (size_t at = 0; problem_list_next(&card->problems, &at, &problem);)
-		json_array_append_new(names, json_string(problem.name));
+		if (severity_needs_operator(problem.severity))
+			json_array_append_new(names, json_string(problem.name));
 	return names;
 }
 

@@ -39,6 +39,15 @@ enum card_state {
 
 extern const char *const card_states[CARD_STATES]; /* "InSync" */
 
+/* The reasons of the condition Healthy. */
+enum card_health {
+	CARD_NOT_CONNECTED,
+	CARD_NOT_REPORTED,
+	CARD_NOT_CHECKED,
+	CARD_PROBLEMS_REPORTED,
+	CARD_NO_PROBLEMS,
+};
+
 #define CARD_ROOT_BYTES 33 /* in hexadecimal, with a zero */
 
 struct site_card {
@@ -53,11 +62,12 @@ struct site_card {
 	int64_t conflicts;
 	int64_t held;
 	int64_t held_at_site;	      /* as the site last reported it */
-	struct problem_list problems; /* likewise */
-	const char *namespaces;	      /* that the hub replicates now; NULL or "": all */
-	uint32_t namespaces_sum;      /* to compare with a card whose text is gone */
-	int64_t root_ms;	      /* when the sites last compared; 0: did not */
-	bool is_partial;	      /* sync/engine/peer/twin_state.h */
+	struct problem_list problems; /* sync/hub/site_problems.h */
+	enum card_health health;
+	const char *namespaces;	 /* that the hub replicates now; NULL or "": all */
+	uint32_t namespaces_sum; /* to compare with a card whose text is gone */
+	int64_t root_ms;	 /* when the sites last compared; 0: did not */
+	bool is_partial;	 /* sync/engine/peer/twin_state.h */
 	bool root_is_equal;
 	char root[CARD_ROOT_BYTES];
 };

@@ -28,11 +28,15 @@ struct sync_service {
 	struct sync_hub hub;
 	struct access_settings access;
 	struct access_counters access_counters;
-	struct token_files *token_files; /* NULL until pod-access-token-dir is read */
+	struct token_files *token_files;  /* NULL until pod-access-token-dir is read */
+	int64_t access_broken_ms;	  /* since when pod access cannot work; 0: it can */
+	int64_t access_check_ms;	  /* when that is checked next */
+	struct problem_list own_problems; /* see sync_problems.h */
 
 	struct loop_timer timer;
 	bool is_running;	    /* the loop's thread has started */
 	atomic_bool head_is_posted; /* or the head will be read when `pause` ends */
+	atomic_bool may_be_ready;   /* see sync_problems_awaits_etcd() */
 	int64_t head_seen;
 	struct loop_timer pause;
 	struct loop_task begin;
@@ -43,6 +47,7 @@ struct sync_service {
 	pthread_cond_t changed;
 	bool is_ready;
 	bool links_are_down;
+	struct problem_list problems; /* own_problems, and those of a site's link */
 	struct buffer metrics;
 	struct buffer reported_sites;
 	char summary[SUMMARY_BYTES_MAX];

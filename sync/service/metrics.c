@@ -9,6 +9,7 @@
 #include "sync/service/pod_access.h"
 
 #include "sync/engine/review/review_twin.h"
+#include "sync/service/sync_problems.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -266,6 +267,7 @@ void metrics_make(struct sync_daemon *daemon)
 	char summary[SUMMARY_BYTES_MAX];
 	bool fits;
 
+	sync_problems_tick(daemon);
 	if (service_of(daemon)->fleet.ticks %
 	    (1 + service_of(daemon)->fleet.count / METRICS_SITES_PER_TICK))
 		return;

@@ -2,6 +2,7 @@
 #include "sync/service/pod_access.h"
 
 #include "shim/base/slice.h"
+#include "shim/base/thresholds.h"
 #include "sync/access/hub_session.h"
 #include "sync/access/site_session.h"
 #include "sync/host/site_metric.h"
@@ -9,6 +10,8 @@
 #include "sync/hub/etcd/site_ownership.h"
 #include "sync/rules/site_secrets.h"
 #include "sync/service/internal.h"
+
+#define CHECK_MS 60000
 
 struct settings_change {
 	struct loop_task task;
@@ -155,9 +158,8 @@ static bool read_account(struct daemon_site *site, struct access_account *accoun
 	arena_init(&arena, 2 * KUBE_OBJECT_BYTES_MAX);
 	if (!slice_join(&arena, parts, sizeof(parts) / sizeof(*parts), &op.key) ||
 	    store_range(site->daemon->reader, &op, &arena, &found))
-		is_read =
-			access_fail(error, HTTP_STATUS_SERVICE_UNAVAILABLE,
-				    "the site cannot read its database. Run `kedge doctor` there");
+		is_read = access_unavailable(error, "Run `kedge doctor` there",
+					     "the site cannot read its database");
 	else
 		is_read = access_account_from_secret(
 			account, found.kv_count ? found.kvs[0].value : bytes_of(NULL, 0), error);
@@ -243,22 +245,54 @@ enum err pod_access_configure(struct sync_daemon *daemon, const struct access_se
 
 /* --- status and metrics ----------------------------------------------------------------------- */
 
-static void put_problem(struct daemon_site *site, struct out *out)
+static bool can_work(struct daemon_site *site, struct access_error *error)
 {
 	const struct sync_conn *conn = current_conn(site);
 	struct access_account account = {0};
-	struct access_error error = {0};
+	bool is_read;
 
 	if (!site->site->config.is_twin)
-		daemon_say(error.text,
-			   "a site with the profile shared has no twin. Set `pod-access: off`");
-	else if (conn && !is_supported(conn))
-		daemon_say(error.text, "the hub runs kedge 0.4.0 or earlier. Upgrade the hub");
-	else
-		read_account(site, &account, &error);
-	if (error.text[0])
-		out_format(out, "pod-access-problem", "%s", error.text);
+		return access_unavailable(error, "Set `pod-access: off`",
+					  "a site with the profile shared has no twin");
+	if (conn && !is_supported(conn))
+		return access_unavailable(error, "Upgrade the hub",
+					  "the hub runs kedge 0.4.0 or earlier");
+	is_read = read_account(site, &account, error);
 	access_account_fini(&account);
+	return is_read;
+}
+
+/* The check loads certificates, so the summary of each second reuses a recent result. */
+static bool is_broken(struct daemon_site *site, bool needs_error, struct access_error *error)
+{
+	struct sync_service *service = service_of(site->daemon);
+	int64_t now_ms = daemon_now_ms();
+
+	if (!needs_error && now_ms < service->access_check_ms)
+		return service->access_broken_ms;
+	service->access_check_ms = now_ms + CHECK_MS;
+	if (service->access.policy.level == ACCESS_LEVEL_OFF || can_work(site, error))
+		service->access_broken_ms = 0;
+	else if (!service->access_broken_ms)
+		service->access_broken_ms = now_ms;
+	return service->access_broken_ms;
+}
+
+void pod_access_add_problem(struct sync_daemon *daemon, struct problems *problems)
+{
+	const struct sync_service *service = service_of(daemon);
+	struct daemon_site *site = own_site(daemon);
+	struct access_error error = {0};
+	struct problem problem;
+
+	if (!site || !is_broken(site, problems->detail == PROBLEMS_WITH_TEXTS, &error))
+		return;
+	problem = problem_of(PROBLEM_POD_ACCESS_BROKEN, error.remedy);
+	problem.subject = "pod-access";
+	if (daemon_now_ms() - service->access_broken_ms < THRESHOLD_POD_ACCESS_S * MS_PER_SECOND)
+		problem.severity = SEVERITY_INFO;
+	problems_report(problems, problem, "Pod access cannot work: %.*s.", error.cause_size,
+			error.text);
 }
 
 void pod_access_put_status(struct sync_daemon *daemon, struct out *out)
@@ -266,13 +300,15 @@ void pod_access_put_status(struct sync_daemon *daemon, struct out *out)
 	const struct sync_service *service = service_of(daemon);
 	const struct access_policy *policy = &service->access.policy;
 	struct daemon_site *site = own_site(daemon);
+	struct access_error error = {0};
 
 	if (!site || policy->level == ACCESS_LEVEL_OFF)
 		return;
 	out_format(out, "pod-access", "%s", access_level_name(policy->level));
 	out_format(out, "pod-access-namespaces", "%s", policy->namespaces);
 	out_number(out, "pod-access-sessions", service->access_counters.open);
-	put_problem(site, out);
+	if (!can_work(site, &error))
+		out_format(out, "pod-access-problem", "%s", error.text);
 }
 
 bool pod_access_write_metrics(struct sync_daemon *daemon, struct buffer *out)

@@ -6,7 +6,7 @@
 #ifndef SYNC_SERVICE_POD_ACCESS_H
 #define SYNC_SERVICE_POD_ACCESS_H
 
-#include "shim/output/out.h"
+#include "shim/output/problems.h"
 #include "sync/access/settings.h"
 #include "sync/engine/engine.h"
 #include "sync/host/daemon.h"
@@ -31,6 +31,7 @@ void pod_access_receive(void *context, struct engine_peer *peer,
 
 /* Adds nothing unless this is a site that has opted in. */
 void pod_access_put_status(struct sync_daemon *daemon, struct out *out);
+void pod_access_add_problem(struct sync_daemon *daemon, struct problems *problems);
 bool pod_access_write_metrics(struct sync_daemon *daemon, struct buffer *out);
 
 #endif

@@ -242,7 +242,7 @@ static void assemble(struct sync_service *service)
 					      .open_hub = open_hub,
 					      .is_peer_full = is_peer_full};
 	hub_etcd_init(&service->etcd, daemon);
-	service->fleet = (struct fleet){.daemon = daemon, .etcd = &service->etcd};
+	fleet_init(&service->fleet, daemon, &service->etcd, &service->hub);
 	service->hub = (struct sync_hub){
 		.daemon = daemon, .etcd = &service->etcd, .fleet = &service->fleet};
 	list_init(&service->hub.past);

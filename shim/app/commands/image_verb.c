@@ -6,6 +6,7 @@
 #include "shim/app/commands/image_check.h"
 #include "shim/app/doctor/systemctl.h"
 #include "shim/app/runtime/control.h"
+#include "shim/app/runtime/crash_loop.h"
 #include "shim/base/exit.h"
 #include "shim/base/loss_note.h"
 #include "shim/base/plain.h"
@@ -73,7 +74,7 @@ static int is_state(const struct dirent *entry)
 		(STORE_DB_NAME "*"), SEEN_NAME,		  LOSS_NOTE_NAME,  PEER_URLS_NAME,
 		USERS_COPY_NAME,     CONTROL_SOCKET_NAME, PAIR_DIRECTORY,  "sync",
 		"sync.left-*",	     "last-backup",	  REPAIR_LOG_NAME, REPAIR_STAND_IN,
-		(REPAIR_DONOR "*")};
+		(REPAIR_DONOR "*"),  CRASH_LOOP_NAME};
 
 	for (size_t i = 0; i < sizeof(patterns) / sizeof(*patterns); i++)
 		if (!fnmatch(patterns[i], entry->d_name, 0))

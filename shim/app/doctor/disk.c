@@ -3,8 +3,10 @@
 #include "shim/app/doctor/bounded.h"
 #include "shim/app/doctor/doctor.h"
 
+#include "shim/app/doctor/problem_findings.h"
 #include "shim/base/clock.h"
 #include "shim/base/limits.h"
+#include "shim/output/health_problems.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,8 +22,6 @@
 #define SYNCS_TIMEOUT_S 15	     /* for one that hangs */
 #define SYNC_SLOW_NS (20 * NS_PER_MS)
 #define SYNC_BAD_NS (200 * NS_PER_MS)
-#define FREE_BYTES_WARNING (512LL * MIB)
-#define FREE_BYTES_WRONG (64LL * MIB)
 
 struct syncs {
 	int error; /* errno of what failed; 0: nothing */
@@ -173,7 +173,7 @@ void doctor_space(struct doctor *doctor)
 		config->quota_backend_bytes ? config->quota_backend_bytes : QUOTA_BYTES_DEFAULT;
 	struct statfs found;
 	char folder[4096];
-	enum finding_level level;
+	struct problems problems;
 	int64_t free_bytes;
 
 	existing_folder(config->data_dir, folder, sizeof(folder));
@@ -184,21 +184,17 @@ void doctor_space(struct doctor *doctor)
 	}
 	look_at_type(doctor, folder, (long)found.f_type);
 	free_bytes = (int64_t)found.f_bavail * (int64_t)found.f_bsize;
-	if (found.f_files && !found.f_ffree)
-		findings_say(doctor->findings, FINDING_WRONG, "space",
-			     "delete files such as old images and logs (see df -i); backups and "
-			     "restarts need to create files",
-			     "the file system has no free inodes");
-	level = free_bytes < FREE_BYTES_WRONG	  ? FINDING_WRONG
-		: free_bytes < FREE_BYTES_WARNING ? FINDING_WARNING
-						  : FINDING_OK;
-	findings_say(doctor->findings, level, "space",
-		     level == FINDING_OK
-			     ? NULL
-			     : "free some space (old images, logs and snapshots), then compact and "
-			       "defragment; kedge refuses writes when the disk is full",
-		     quota < 0 ? "%lld MiB are free"
-			       : "%lld MiB are free; the database may grow to %lld MiB"
-				 " (quota-backend-bytes)",
-		     (long long)(free_bytes / MIB), (long long)(quota / MIB));
+	problems_init(&problems, PROBLEMS_WITH_TEXTS);
+	health_problems_add_disk(&problems, free_bytes,
+				 (int64_t)found.f_blocks * (int64_t)found.f_bsize);
+	health_problems_add_inodes(&problems, (int64_t)found.f_ffree, (int64_t)found.f_files);
+	for (size_t i = 0; i < problems.count; i++)
+		problem_findings_add(doctor->findings, &problems.list[i], "space");
+	if (!problems.count)
+		findings_say(doctor->findings, FINDING_OK, "space", NULL,
+			     quota < 0 ? "%lld MiB are free"
+				       : "%lld MiB are free; the database may grow to %lld MiB"
+					 " (quota-backend-bytes)",
+			     (long long)(free_bytes / MIB), (long long)(quota / MIB));
+	problems_fini(&problems);
 }

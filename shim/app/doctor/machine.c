@@ -3,9 +3,11 @@
 #include "shim/app/doctor/bounded.h"
 #include "shim/app/doctor/doctor.h"
 #include "shim/app/doctor/pair.h"
+#include "shim/app/doctor/problem_findings.h"
 #include "shim/base/plural.h"
 #include "shim/base/small_file.h"
 #include "shim/store/db/conn.h"
+#include "sync/enrol/hub.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -15,7 +17,6 @@
 #include <sys/timex.h>
 #include <time.h>
 
-#define KEDGE_IS_NOT_OLDER_S 1764547200 /* December 2025 */
 #define DESCRIPTORS_WANTED 4096		/* an apiserver alone opens more than a hundred */
 #define SERVER_TIMEOUT_S 10
 
@@ -32,7 +33,7 @@ void doctor_clock(struct doctor *doctor)
 
 	if (gmtime_r(&now, &date))
 		strftime(text, sizeof(text), "%Y-%m-%d %H:%M UTC", &date);
-	if (now < KEDGE_IS_NOT_OLDER_S)
+	if (now < ENROL_CLOCK_MIN_S)
 		findings_say(doctor->findings, FINDING_WRONG, "clock", set_it,
 			     "the time is %s, which is in the past: certificates are not valid "
 			     "yet, so TLS connections of clients and sites fail",
@@ -121,61 +122,18 @@ static void judge_status(struct doctor *doctor, const json_t *status)
 			     COUNTED(json_integer_value(json_object_get(status, "keys")), "key"));
 }
 
-static void judge_authentication(struct doctor *doctor, const json_t *status)
+/* What is wrong with these two features is among the server's problems. */
+static void confirm_features(struct doctor *doctor, const json_t *status)
 {
-	const json_t *told = json_object_get(status, "authentication");
-	const char *state = json_string_value(json_object_get(told, "state"));
-	const char *problem = json_string_value(json_object_get(told, "problem"));
+	const json_t *authentication = json_object_get(status, "authentication");
+	const char *level = json_string_value(json_object_get(status, "pod-access"));
 
-	if (state && problem)
-		findings_say(doctor->findings,
-			     strcmp(state, "critical") ? FINDING_WARNING : FINDING_WRONG,
-			     "authentication", json_string_value(json_object_get(told, "remedy")),
-			     "%s", problem);
-	else if (state)
+	if (authentication && !json_object_get(authentication, "problem"))
 		findings_say(doctor->findings, FINDING_OK, "authentication", NULL,
 			     "enabled, and no client is known to be locked out");
-}
-
-/* The problem has the form "CAUSE. REMEDY". */
-static void judge_pod_access(struct doctor *doctor, const json_t *status)
-{
-	const char *level = json_string_value(json_object_get(status, "pod-access"));
-	const char *problem = json_string_value(json_object_get(status, "pod-access-problem"));
-	const char *remedy = problem ? strstr(problem, ". ") : NULL;
-
-	if (remedy)
-		findings_say(doctor->findings, FINDING_WARNING, "pod-access", remedy + strlen(". "),
-			     "%.*s", (int)(remedy - problem), problem);
-	else if (level && !problem)
+	if (level && !json_object_get(status, "pod-access-problem"))
 		findings_say(doctor->findings, FINDING_OK, "pod-access", NULL,
 			     "set to %s, and the site has a token for its API server", level);
-}
-
-/* The doctor's own checks cover the server's other problems. */
-static void judge_problems(struct doctor *doctor, const json_t *status)
-{
-	static const char *const alerts[] = {"KedgeDataDamaged",      "KedgeCannotCommit",
-					     "KedgeStateFileInvalid", "KedgeInodesLow",
-					     "KedgeDiskFailing",      "KedgeKeptFilesLarge",
-					     "KedgeClockWrong",	      "KedgeHubEtcdNotCompacted"};
-	const char *alert, *severity, *says, *remedy;
-	json_t *problem;
-	size_t i;
-
-	json_array_foreach(json_object_get(status, "problems"), i, problem)
-	{
-		/* The "!" leaves out the problems of sites and the conditions of a pair. */
-		if (json_unpack(problem, "{ss ss ss ss !}", "alert", &alert, "severity", &severity,
-				"says", &says, "do", &remedy))
-			continue;
-		for (size_t k = 0; k < sizeof(alerts) / sizeof(*alerts); k++)
-			if (!strcmp(alert, alerts[k]))
-				findings_say(doctor->findings,
-					     strcmp(severity, "critical") ? FINDING_WARNING
-									  : FINDING_WRONG,
-					     "server", remedy, "%s", says);
-	}
 }
 
 void doctor_server(struct doctor *doctor)
@@ -203,9 +161,8 @@ void doctor_server(struct doctor *doctor)
 				"persists, restart the server",
 				"process %d has locked the data directory but does not respond",
 				(int)doctor->server);
-		judge_problems(doctor, status);
-		judge_authentication(doctor, status);
-		judge_pod_access(doctor, status);
+		problem_findings_add_status(doctor->findings, status);
+		confirm_features(doctor, status);
 		doctor_pair(doctor, status);
 	}
 	json_decref(status);

@@ -220,8 +220,13 @@ static void on_sync_ready(void *context, uint64_t epoch)
 static void on_tick(void *context)
 {
 	struct program *program = context;
-	const struct problem_list problems = self_check_problems(&program->self_check);
+	const struct problem_list problems =
+		problem_list_for_wire(self_check_problems(&program->self_check));
 
+	if (pair_role(program->pair) != PAIR_DEGRADED)
+		program->degraded_ns = 0;
+	else if (!program->degraded_ns)
+		program->degraded_ns = clock_now_ns(&clock_system);
 	pair_set_problems(program->pair, &problems);
 	pair_term_save(&program->member->term);
 	forward_refresh(program->forward);
@@ -306,8 +311,10 @@ bool paired_open(struct program *program)
 		hooks.identity = identity_sync_receiver(program->identity);
 		e = pair_open(program->config.data_dir, &hooks, &program->pair, program->problem);
 	}
-	if (!e && program->pair)
+	if (!e && program->pair) {
 		program->report_pair = paired_report_summary;
+		program->add_pair_problems = paired_report_problems;
+	}
 	if (!e && program->pair && program->sync) {
 		const struct sync_pair pair = {pair_number(program->pair), on_sync_ready, program};
 

@@ -8,6 +8,7 @@
 #ifndef SHIM_APP_PAIR_PAIRED_CONDITIONS_H
 #define SHIM_APP_PAIR_PAIRED_CONDITIONS_H
 
+#include "shim/base/problem_table.h"
 #include "shim/pair/divergence/kept_files.h"
 #include "shim/pair/forward/pair_settings.h"
 #include "shim/pair/pair.h"
@@ -73,9 +74,8 @@ enum condition_id {
 };
 
 struct condition_kind {
-	const char *name;     /* in JSON and metrics, so it must not change */
-	const char *severity; /* "critical", "warning", or "info" if no operator is needed */
-	const char *alert;    /* in deploy/prometheus; "" for the severity "info" */
+	const char *name; /* in JSON and metrics, so it must not change */
+	enum problem_id problem;
 };
 
 extern const struct condition_kind condition_kinds[CONDITION_COUNT];

@@ -3,8 +3,8 @@
 
 #include "shim/app/pair/paired.h"
 #include "shim/app/pair/paired_conditions.h"
-#include "shim/app/status/trouble.h"
 #include "shim/base/clock.h"
+#include "shim/output/problems.h"
 #include "shim/store/files/set_aside.h"
 #include "shim/store/replica.h"
 
@@ -91,8 +91,9 @@ static void view_init(struct pair_view *view, const struct program *program,
 
 struct pair_reporting {
 	struct pair_view view;
-	struct out *out;
-	bool needs_operator;
+	struct out *out; /* for the list of kept files; may be NULL */
+	struct problems *problems;
+	char first[CONDITION_TEXT_BYTES]; /* the condition that explains the role */
 };
 
 static void put_kept_file(void *context, const struct kept_file *file)
@@ -101,6 +102,8 @@ static void put_kept_file(void *context, const struct kept_file *file)
 
 	report->view.kept[file->kind].count++;
 	snprintf(report->view.kept[file->kind].last_path, KEPT_PATH_BYTES, "%s", file->path);
+	if (!report->out)
+		return;
 	out_begin(report->out, NULL);
 	out_bytes(report->out, "path", bytes_of_string(file->path));
 	out_format(report->out, "kind", file->kind == KEPT_DIVERGED ? "diverged" : "unconfirmed");
@@ -109,73 +112,77 @@ static void put_kept_file(void *context, const struct kept_file *file)
 	out_end(report->out);
 }
 
-static void put_condition(void *context, const struct pair_condition *condition)
+static void add_condition(void *context, const struct pair_condition *condition)
 {
 	const struct condition_kind *kind = &condition_kinds[condition->id];
+	struct problem problem = problem_of(kind->problem, condition->remedy);
 	struct pair_reporting *report = context;
 
-	report->needs_operator |= strcmp(kind->severity, "info") != 0;
-	out_begin(report->out, NULL);
-	out_format(report->out, "condition", "%s", kind->name);
-	out_format(report->out, "alert", "%s", kind->alert);
-	out_format(report->out, "severity", "%s", kind->severity);
-	out_bytes(report->out, "says", bytes_of_string(condition->cause));
-	out_bytes(report->out, "do", bytes_of_string(condition->remedy));
-	out_end(report->out);
+	problem.condition = kind->name;
+	problem.cause = condition->cause;
+	problems_add(report->problems, &problem);
+	if (!report->first[0])
+		snprintf(report->first, sizeof(report->first), "%s %s", problem.cause,
+			 problem.remedy);
 }
 
-static const char *text_of(const json_t *object, const char *name)
+static void collect(const struct program *program, const struct pair_status *status,
+		    struct pair_reporting *report)
 {
-	return json_string_value(json_object_get(object, name));
+	view_init(&report->view, program, status);
+	report->view.corrupt_count = set_aside_usage(program->config.data_dir, REPAIR_KIND).count;
+	kept_files_list(program->config.data_dir, put_kept_file, report);
+	pair_conditions(&report->view, add_condition, report);
+}
+
+void paired_report_problems(const struct program *program, struct problems *problems)
+{
+	struct pair_reporting report = {.problems = problems};
+	struct pair_status status;
+
+	pair_get_status(program->pair, &status);
+	collect(program, &status, &report);
 }
 
 /* Text shows each condition as `kedge status` shows a problem, and omits empty lists. */
-static void conditions_to_text(struct out *out, json_t *answer)
+static void put_conditions_as_text(const struct problems *problems, struct out *out)
 {
-	json_t *conditions = json_incref(json_object_get(answer, "conditions")), *condition;
-	size_t i;
+	json_t *answer = out->open[out->depth - 1];
 
-	json_object_del(answer, "conditions");
 	if (!json_array_size(json_object_get(answer, "kept-files")))
 		json_object_del(answer, "kept-files");
-	if (json_array_size(conditions)) {
-		out_begin_list(out, "problems");
-		json_array_foreach(conditions, i, condition)
-		{
-			out_begin(out, NULL);
-			out_format(out, "text", "%s: %s\n%s", text_of(condition, "severity"),
-				   text_of(condition, "says"), text_of(condition, "do"));
-			out_end(out);
-		}
+	if (!problems->count)
+		return;
+	out_begin_list(out, "problems");
+	for (size_t i = 0; i < problems->count; i++) {
+		const struct problem *problem = &problems->list[i];
+
+		out_begin(out, NULL);
+		out_format(out, "text", "%s: %s\n%s", severity_name(problem->severity),
+			   problem->cause, problem->remedy);
 		out_end(out);
 	}
-	json_decref(conditions);
+	out_end(out);
 }
 
 static void put_conditions(const struct program *program, const struct pair_status *status,
 			   enum out_form form, struct out *out)
 {
-	struct pair_reporting report = {.out = out};
-	json_t *answer = out->open[out->depth - 1];
-	const json_t *first;
+	struct problems problems;
+	struct pair_reporting report = {.out = out, .problems = &problems};
 
-	view_init(&report.view, program, status);
-	report.view.corrupt_count = set_aside_usage(program->config.data_dir, REPAIR_KIND).count;
+	problems_init(&problems, PROBLEMS_WITH_TEXTS);
 	out_begin_list(out, "kept-files");
-	kept_files_list(program->config.data_dir, put_kept_file, &report);
+	collect(program, status, &report);
 	out_end(out);
-	out_begin_list(out, "conditions");
-	pair_conditions(&report.view, put_condition, &report);
-	out_end(out);
-	if (out->err)
-		return;
-	first = json_array_get(json_object_get(answer, "conditions"), 0);
+	if (form == OUT_JSON)
+		problems_put(&problems, "conditions", out);
+	else
+		put_conditions_as_text(&problems, out);
 	if (form == OUT_JSON && status->role == PAIR_WAITING)
-		out_format(out, "because", "%s %s", text_of(first, "says"), text_of(first, "do"));
-	trouble_sort(json_object_get(answer, "conditions"));
-	if (form == OUT_TEXT)
-		conditions_to_text(out, answer);
-	out_truth(out, "needs-operator", report.needs_operator);
+		out_bytes(out, "because", bytes_of_string(report.first));
+	out_truth(out, "needs-operator", severity_needs_operator(problems.worst));
+	problems_fini(&problems);
 }
 
 /* --- fields ----------------------------------------------------------------------------------- */

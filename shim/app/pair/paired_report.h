@@ -16,6 +16,8 @@ void paired_report(const struct program *program, const struct pair_status *stat
 		   enum out_form form, struct out *out);
 /* See program.report_pair. */
 void paired_report_summary(const struct program *program, enum out_form form, struct out *out);
+/* See program.add_pair_problems. */
+void paired_report_problems(const struct program *program, struct problems *problems);
 /* Writes the metric kedge_pair_condition. */
 bool paired_report_metrics(const struct program *program, const struct pair_status *status,
 			   struct buffer *out);

@@ -10,6 +10,7 @@
 #include "shim/app/runtime/audit_trail.h"
 #include "shim/app/runtime/compactor.h"
 #include "shim/app/runtime/control.h"
+#include "shim/app/runtime/crash_loop.h"
 #include "shim/app/runtime/lockout.h"
 #include "shim/app/runtime/restart_backoff.h"
 #include "shim/app/runtime/self_check.h"
@@ -37,6 +38,7 @@ struct hub_promotion;
 struct hub_witness;
 struct ha_pair;
 struct pair_member;
+struct problems;
 struct divergence_merge;
 struct identity_sync;
 
@@ -73,7 +75,9 @@ struct program {
 	/* Adds "pair" to a status, and in JSON "pair-status" too.  NULL without a pair. */
 	void (*report_pair)(const struct program *program, enum out_form form, struct out *out);
 	struct hub_promotion *promotion; /* NULL without a pair */
-	struct server_config port;	 /* of the clients */
+	/* Adds the conditions of the pair.  NULL without a pair. */
+	void (*add_pair_problems)(const struct program *program, struct problems *problems);
+	struct server_config port; /* of the clients */
 	struct control *control;
 	struct control *pod_socket;   /* NULL unless this server is a hub */
 	struct audit_left audit_left; /* on the control socket's loop */
@@ -83,6 +87,7 @@ struct program {
 	struct stall_watch stall_watch;
 	struct timeout_extender extender;
 	struct restart_backoff backoff;
+	struct crash_loop crash_loop;
 	atomic_bool restarts_for_disk;
 	struct loop_task stop_timers;
 	struct loop_task stop_control;
@@ -90,6 +95,7 @@ struct program {
 	struct vitals vitals;
 	struct self_check self_check;
 	struct problem_list reported_problems; /* the text that sync is sending to the hub */
+	_Atomic int64_t degraded_ns; /* since when this member leads alone; 0: it does not */
 	struct slowest slowest;
 	struct lockout lockout;
 	bool rpc_ready;

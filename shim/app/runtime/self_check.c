@@ -3,6 +3,7 @@
 
 #include "shim/base/clock.h"
 #include "shim/base/list.h"
+#include "shim/metrics/process.h"
 #include "shim/repair/repair_log.h"
 
 #include <errno.h>
@@ -46,6 +47,7 @@ static void tick(struct ticker *ticker)
 	pthread_mutex_unlock(&check->lock);
 
 	report.files = file_check_run(&check->files);
+	report.open_files = (int64_t)process_open_files();
 	examine_disk(sources->data_dir, &report);
 	if (report.files.is_database_in_place) {
 		report.read_error = store_probe(sources->store);
@@ -108,7 +110,8 @@ struct problem_list self_check_problems(struct self_check *check)
 	pthread_mutex_lock(&check->lock);
 	problems = check->problems;
 	if (is_stuck(check))
-		problem_list_add(&problems, "KedgeCannotCommit", true);
+		problem_list_add(&problems, problem_kinds[PROBLEM_CANNOT_COMMIT].name,
+				 SEVERITY_CRITICAL);
 	pthread_mutex_unlock(&check->lock);
 	return problems;
 }

@@ -26,6 +26,7 @@ struct self_report {
 	int repairs; /* automatic ones in the last REPAIR_REPORTED_DAYS */
 	char repair_obstacle[PROBLEM_BYTES];
 	struct set_aside_usage kept;
+	int64_t open_files;
 	int64_t free_bytes;
 	int64_t inodes, free_inodes; /* 0 inodes: the file system has no fixed number */
 };

@@ -4,6 +4,7 @@
 #include "shim/app/pair/paired.h"
 #include "shim/app/runtime/program.h"
 #include "shim/app/runtime/unfinished_merge.h"
+#include "shim/app/status/server_problems.h"
 #include "shim/base/limits.h"
 #include "shim/base/list.h"
 #include "shim/metrics/vars_page.h"
@@ -13,6 +14,7 @@
 #include "shim/store/client_wait.h"
 #include "shim/store/obstacle.h"
 #include "sync/host/journal_events.h"
+#include "sync/service/sync_problems.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -65,7 +67,7 @@ static bool write_lockout(struct program *program, struct buffer *out)
 
 static bool write_problems(struct program *program, struct buffer *out)
 {
-	const struct problem_list problems = self_check_problems(&program->self_check);
+	const struct problem_list problems = server_problems_for_metrics(program);
 	struct listed_problem problem;
 	bool fits = buffer_append_format(
 		out, "# HELP kedge_problem 1 for each problem of this server. The labels are "
@@ -74,7 +76,7 @@ static bool write_problems(struct program *program, struct buffer *out)
 	for (size_t at = 0; fits && problem_list_next(&problems, &at, &problem);)
 		fits = buffer_append_format(out,
 					    "kedge_problem{problem=\"%s\",severity=\"%s\"} 1\n",
-					    problem.name, problem_severity(&problem));
+					    problem.name, severity_name(problem.severity));
 	return fits;
 }
 
@@ -157,6 +159,13 @@ static bool is_stalled(void *context)
 	return stall_watch_ms(&asking->program->stall_watch) >= PAIR_STALLED_MS;
 }
 
+static bool awaits_etcd(void *context)
+{
+	const struct asking *asking = context;
+
+	return sync_problems_awaits_etcd(asking->program->sync);
+}
+
 static void on_health(void *context, bool is_healthy)
 {
 	const struct asking *asking = context;
@@ -181,6 +190,8 @@ static void serve(struct asking *asking, const struct http_request *request,
 		.on_health = on_health,
 		.refuses = refuses,
 		.is_stalled = asking->program->pair ? is_stalled : NULL,
+		.awaits_etcd =
+			asking->program->mirrors && asking->program->sync ? awaits_etcd : NULL,
 		.locks_out = locks_out,
 		.context = asking,
 		.gateway = asking->program->config.enable_grpc_gateway ? &gateway : NULL,

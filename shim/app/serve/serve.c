@@ -208,6 +208,7 @@ static int run(struct program *program, const sigset_t *signals)
 		if (program->open_error == ERR_DAMAGED)
 			systemd_keep_sockets(&program->systemd);
 		stop_all(program);
+		crash_loop_end(&program->crash_loop, true);
 		return program->open_error == ERR_DAMAGED ? EXIT_DAMAGED : EXIT_FAILED;
 	}
 	loop_use_block_cache(program->loop);
@@ -234,6 +235,8 @@ static int run(struct program *program, const sigset_t *signals)
 	stop_all(program);
 	if (atomic_load(&program->fault))
 		return stopped_by_fault((enum err)atomic_load(&program->fault));
+	if (!atomic_load(&program->restarts_for_disk))
+		crash_loop_end(&program->crash_loop, atomic_load(&program->restarts));
 	return EXIT_OK;
 }
 

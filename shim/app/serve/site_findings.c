@@ -2,9 +2,9 @@
 #include "shim/app/serve/site_findings.h"
 
 #include "shim/app/runtime/program.h"
-#include "shim/app/status/trouble.h"
 #include "shim/base/exit.h"
 #include "sync/hub/hub.h"
+#include "sync/hub/site_problems.h"
 #include "sync/hub/site_reports.h"
 #include "sync/service/service.h"
 
@@ -38,10 +38,10 @@ static void put_site(struct out *out, const struct sync_hub *hub, const struct e
 	out_truth(out, "joined", listed->state == SITE_JOINED);
 	out_truth(out, "connected", site && (site->is_linked || site->is_linked_elsewhere));
 	out_truth(out, "complete", site_records_are_known(hub));
-	out_begin_list(out, "problems");
 	if (site)
-		trouble_put_site(out, site, daemon_wall_s());
-	out_end(out);
+		site_problems_put(hub->fleet, site, "problems", out);
+	else
+		out_json(out, "problems", json_array());
 	out_begin_list(out, "machines");
 	for (size_t i = 0; i < json_array_size(reports); i++)
 		put_machine(out, json_array_get(reports, i));

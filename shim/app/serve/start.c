@@ -13,7 +13,7 @@
 #include "shim/app/serve/peer_urls.h"
 #include "shim/app/serve/pods.h"
 #include "shim/app/status/admin.h"
-#include "shim/app/status/own_troubles.h"
+#include "shim/app/status/server_problems.h"
 #include "shim/base/container.h"
 #include "shim/base/foreground.h"
 #include "shim/base/limits.h"
@@ -71,7 +71,7 @@ static void get_health(void *context, struct health *ret_health)
 	vitals_health(&program->vitals, ret_health);
 	if (program->config.sync_listen[0]) /* a hub does not report its problems to its sites */
 		return;
-	program->reported_problems = own_troubles_of_site(program);
+	program->reported_problems = server_problems_for_hub(program);
 	ret_health->problems = bytes_of_string(program->reported_problems.text);
 }
 
@@ -333,7 +333,7 @@ static enum err start_self_check(struct program *program)
 		.control = program->control,
 		.pod_socket = program->pod_socket,
 		.consider_repair = self_repair_consider,
-		.summarize = own_troubles_summarize,
+		.summarize = server_problems_summarize,
 		.context = program,
 	};
 
@@ -412,6 +412,8 @@ bool serve_start(struct program *program)
 	    !paired_open(program) || !open_store(program) || !open_rpc(program) ||
 	    !open_port(program) || !open_control(program))
 		return false;
+	crash_loop_begin(&program->crash_loop, config->data_dir, program->backoff.is_service,
+			 clock_system.wall_ms(clock_system.context) / MS_PER_SECOND);
 	hook_watchdog(program);
 	audit_left_start(&program->audit_left, program->sync, config->data_dir);
 	open_admin(program);

@@ -8,8 +8,8 @@
 #include "shim/app/runtime/program.h"
 #include "shim/output/out.h"
 
-/* Adds "problems", with the most severe first: those of the status page, and faults of sync
- * engines.  Adds "needs-operator", which is true if one of them is more severe than "info". */
+/* Adds "problems", those of this server and of its sites with the most severe first, and
+ * "needs-operator", which is true if one of them is critical or a warning. */
 void status_report_problems(struct program *program, enum out_form form, struct out *out);
 
 #endif

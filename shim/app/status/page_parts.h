@@ -4,7 +4,7 @@
 #define SHIM_APP_STATUS_PAGE_PARTS_H
 
 #include "shim/app/status/html.h"
-#include "shim/app/status/trouble.h"
+#include "shim/base/problem_table.h"
 
 #include <string.h>
 
@@ -19,6 +19,13 @@ static inline const char *text_of(const json_t *object, const char *name)
 static inline int64_t number_of(const json_t *object, const char *name)
 {
 	return json_integer_value(json_object_get(object, name));
+}
+
+static inline int trouble_rank(const json_t *trouble)
+{
+	enum severity severity = severity_named(text_of(trouble, "severity"));
+
+	return severity_needs_operator(severity) ? (int)severity : 2;
 }
 
 /* The trouble_rank() of the worst problem in a sorted list; 2 if the list is empty. */

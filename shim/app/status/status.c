@@ -1,15 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/status/status.h"
 
-#include "shim/app/status/own_troubles.h"
+#include "shim/app/status/server_problems.h"
 #include "shim/app/status/status_sites.h"
-#include "shim/app/status/trouble.h"
 #include "shim/base/clock.h"
 #include "shim/base/version.h"
-#include "sync/hub/etcd/hub_membership.h"
-#include "sync/hub/etcd/state.h"
-#include "sync/hub/hub.h"
-#include "sync/hub/recovery.h"
 #include "sync/service/status.h"
 
 #include <limits.h>
@@ -121,20 +116,17 @@ void status_put_pair(struct program *program, struct out *out)
 		program->report_pair(program, OUT_JSON, out);
 }
 
-/* Adds the pair's conditions to the list of problems, and sorts that list. */
-static void complete_troubles(struct out *out)
-{
-	json_t *troubles = json_object_get(out->open[0], "troubles");
-	json_t *pair = json_object_get(out->open[0], "pair-status");
-
-	if (out->err)
-		return;
-	if (pair && json_array_extend(troubles, json_object_get(pair, "conditions")))
-		out->err = fault(ERR_NOMEM, "the list of problems");
-	trouble_sort(troubles);
-}
-
 /* --- the whole -------------------------------------------------------------------------------- */
+
+static void put_problems(struct program *program, struct out *out)
+{
+	struct problems problems;
+
+	problems_init(&problems, PROBLEMS_WITH_TEXTS);
+	server_problems_collect(program, &problems);
+	problems_put(&problems, "troubles", out);
+	problems_fini(&problems);
+}
 
 void status_page_put(struct program *program, struct out *out)
 {
@@ -147,18 +139,9 @@ void status_page_put(struct program *program, struct out *out)
 	out_format(out, "version", "%s", KEDGE_VERSION);
 	out_format(out, "machine", "%s", machine);
 	out_time(out, "now", wall_ms());
-	out_begin_list(out, "troubles");
-	own_troubles_put(program, out);
-	if (program->sync && recovery_restored_s(sync_daemon_hub(program->sync)))
-		trouble_put_restored(out);
-	if (program->mirrors &&
-	    hub_membership_status(sync_daemon_hub(program->sync)->etcd->membership)
-		    .is_not_compacted)
-		trouble_put_not_compacted(out);
-	out_end(out);
+	put_problems(program, out);
 	status_put_authentication(program, out);
 	status_put_pair(program, out);
-	complete_troubles(out);
 	status_put_figures(out, &health);
 	put_history(program, out);
 	put_slowest(program, out);

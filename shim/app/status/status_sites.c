@@ -2,8 +2,8 @@
 #include "shim/app/status/status_sites.h"
 
 #include "shim/app/status/status.h"
-#include "shim/app/status/trouble.h"
 #include "shim/base/clock.h"
+#include "sync/hub/site_problems.h"
 #include "sync/service/status.h"
 
 static const char *state_of(const struct fleet_site *site)
@@ -43,8 +43,6 @@ static void put_lags(struct out *out, const struct fleet *fleet, const struct fl
 
 static void put_site(struct out *out, const struct fleet *fleet, const struct fleet_site *site)
 {
-	int64_t now_s = clock_system.wall_ms(clock_system.context) / 1000;
-
 	out_begin(out, NULL);
 	out_format(out, "site", "%s", site->enrolled.name);
 	out_format(out, "state", "%s", state_of(site));
@@ -53,10 +51,7 @@ static void put_site(struct out *out, const struct fleet *fleet, const struct fl
 	out_number(out, "lag-revisions", site->lag_revisions);
 	out_number(out, "lag-ms", site->lag_ms);
 	put_lags(out, fleet, site);
-	out_begin_list(out, "troubles");
-	trouble_put_site(out, site, now_s);
-	trouble_sort(out->open[out->depth - 1]);
-	out_end(out);
+	site_problems_put(fleet, site, "troubles", out);
 	if (site->told_ms) {
 		out_format(out, "version", "%s", site->version);
 		out_time(out, "told", site->told_ms);
@@ -69,12 +64,10 @@ static void put_site(struct out *out, const struct fleet *fleet, const struct fl
 }
 
 /* Whoever may need a look. */
-static bool is_first(const struct fleet_site *site)
+static bool is_first(const struct fleet *fleet, const struct fleet_site *site)
 {
 	return site->enrolled.state == SITE_JOINED &&
-	       (!site->is_linked || site->lag_ms / 1000 > TROUBLE_LAG_S || site->held_deletes ||
-		site->stall || site->oversized || site->has_duplicate || site->holds.count ||
-		problem_list_has_any(&site->problems));
+	       (!site->is_linked || severity_needs_operator(site_problems_worst(fleet, site)));
 }
 
 void status_sites_put(struct program *program, struct out *out)
@@ -85,7 +78,7 @@ void status_sites_put(struct program *program, struct out *out)
 	out_begin_list(out, "sites");
 	for (int round = 0; round < 2; round++)
 		for (size_t i = 0; i < fleet->count && put < STATUS_SITES_MAX; i++) {
-			if (is_first(&fleet->sites[i]) != !round)
+			if (is_first(fleet, &fleet->sites[i]) != !round)
 				continue;
 			put_site(out, fleet, &fleet->sites[i]);
 			put++;

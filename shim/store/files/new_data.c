@@ -43,6 +43,7 @@ static bool may_remain(const char *name, bool is_member)
 		"kedge.donor",
 		"kedge.donor-wal",
 		"kedge.repairs",
+		"kedge.crashes",
 	};
 
 	if ((is_member && !strcmp(name, "sync")) || set_aside_is_name(name))

@@ -146,6 +146,7 @@ void hub_peers_put(struct hub_etcd *etcd, struct out *out)
 			continue; /* it has no row */
 		if (!row)
 			row = json_pack("{ssss}", "site", name, "state", "not linked");
+		json_object_del(row, "for-hubs");
 		status_complete_row(row, is_known, pause_is_on(etcd->daemon, name));
 		out_json(out, NULL, row);
 	}
@@ -255,7 +256,9 @@ static void check_claims(struct hub_etcd *etcd)
 	{
 		json_array_foreach(json_object_get(reports, "sites"), i, site)
 		{
-			if (daemon_find_site(etcd->daemon, name_of(site)))
+			/* A hub that could not create the engine has not taken the site. */
+			if (daemon_find_site(etcd->daemon, name_of(site)) &&
+			    !json_object_get(site, "failure"))
 				mirrors_claimed(etcd->daemon->options.mirrors, name_of(site));
 		}
 	}
@@ -287,13 +290,19 @@ static char *encode(json_t *report)
 void hub_peers_publish(struct hub_etcd *etcd)
 {
 	struct out out;
+	json_t *row;
 	char *text;
+	size_t i;
 
 	check_claims(etcd);
 	out_init(&out);
 	out_truth(&out, "shares-pauses", true);
 	out_number(&out, "rules", rules_checksum(etcd));
 	status_put_briefs(etcd->daemon, &out);
+	json_array_foreach(json_object_get(out.open[0], "sites"), i, row)
+	{
+		etcd->complete_row(etcd->row_context, row);
+	}
 	text = out.err ? NULL : encode(out.open[0]);
 	if (text)
 		hub_membership_publish(etcd->membership, bytes_of_string(text),

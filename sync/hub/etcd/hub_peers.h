@@ -4,7 +4,8 @@
  *
  * A report is the value of /sites.hub/live/HUB, a JSON object:
  *
- *   sites           a row for each site that the hub serves, as in `kedge status`
+ *   sites           a row for each site that the hub serves, as in `kedge status`, with the
+ *                   additional object "for-hubs" (sync/hub/fleet_rows.h)
  *   sites-omitted   how many rows did not fit into HUB_PEERS_BYTES_MAX
  *   shares-pauses   true: the hub obeys pauses.h.  Releases up to 0.3.0 report only `sites`
  *   rules           a checksum of the hub's rule file

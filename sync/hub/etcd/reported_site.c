@@ -44,7 +44,6 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 {
 	struct site_card *card = &reported->card;
 	const char *namespaces = json_string_value(json_object_get(row, "namespaces"));
-	const char *problems = json_string_value(json_object_get(row, "site-problems"));
 
 	reported->is_valid = true;
 	*card = (struct site_card){.profile = "twin", .state = CARD_UNKNOWN};
@@ -65,6 +64,4 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 	card->held = object_json_integer(row, "held");
 	card->held_at_site = object_json_integer(row, "held-at-site");
 	card->is_partial = json_object_get(row, "partial-twin");
-	if (problems)
-		card->problems = problem_list_parse(bytes_of_string(problems));
 }

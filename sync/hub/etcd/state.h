@@ -10,6 +10,8 @@
 #include "sync/host/internal.h"
 #include "sync/hub/etcd/admission.h"
 
+#include <jansson.h>
+
 struct hub_etcd {
 	struct sync_daemon *daemon;
 	/* These two are NULL without an etcd, and before hub_etcd_open(). */
@@ -21,6 +23,9 @@ struct hub_etcd {
 	struct list awaited;	    /* the twins that may have waiting links */
 	struct reader_pool readers; /* of the engines of those twins */
 	struct admission admission;
+	/* Adds what only the layer above knows to a row of this hub's report (hub_peers.h). */
+	void (*complete_row)(void *context, json_t *row);
+	void *row_context;
 };
 
 #endif

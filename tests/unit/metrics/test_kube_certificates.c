@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_kube_certificates.c - files as kubeadm, k3s and k0s leave them, in a test's folder. */
-#include "shim/app/status/trouble.h"
+#include "shim/app/status/server_problems.h"
 #include "shim/metrics/kube_certificates.h"
 #include "sync/enrol/pair.h"
 
@@ -212,6 +212,7 @@ static void test_what_may_not_be_read_is_named_and_the_rest_is_read(void **state
 static void test_status_names_them_with_the_alert(void **state)
 {
 	struct fixture fixture;
+	struct problems problems;
 	const json_t *troubles;
 	struct out out;
 
@@ -221,8 +222,10 @@ static void test_status_names_them_with_the_alert(void **state)
 	put_certificate(&fixture, "/var/lib/k0s/pki/server.crt", 3);
 	kube_certificates_read(fixture.root, &fixture.found);
 	out_init(&out);
-	out_begin_list(&out, "troubles");
-	trouble_put_kube(&out, &fixture.found, NOW_S);
+	problems_init(&problems, PROBLEMS_WITH_TEXTS);
+	server_problems_add_kube(&problems, &fixture.found, NOW_S);
+	problems_put(&problems, "troubles", &out);
+	problems_fini(&problems);
 	troubles = json_object_get(out.open[0], "troubles");
 	assert_int_equal(json_array_size(troubles), 2);
 	for (size_t i = 0; i < 2; i++) {

@@ -29,7 +29,7 @@ static void collect(void *context, const struct pair_condition *condition)
 		 kind->name);
 	snprintf(found.texts + texts, sizeof(found.texts) - texts, "%s %s\n", condition->cause,
 		 condition->remedy);
-	found.needs_operator |= strcmp(kind->severity, "info") != 0;
+	found.needs_operator |= severity_needs_operator(problem_kinds[kind->problem].severity);
 }
 
 static const char *conditions(void)
@@ -234,8 +234,9 @@ static void test_every_kind_but_a_notice_has_an_alert(void **state)
 {
 	(void)state;
 	for (int id = 0; id < CONDITION_COUNT; id++)
-		assert_int_equal(!strcmp(condition_kinds[id].severity, "info"),
-				 !condition_kinds[id].alert[0]);
+		assert_int_equal(problem_kinds[condition_kinds[id].problem].severity ==
+					 SEVERITY_INFO,
+				 !problem_kinds[condition_kinds[id].problem].name[0]);
 }
 
 #define TEST(fn) cmocka_unit_test_setup(fn, be_healthy_leader)

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_admin.c - the parts of the status page: markup, troubles, the table of slow requests. */
 #include "shim/app/status/html.h"
-#include "shim/app/status/trouble.h"
 #include "shim/base/clock.h"
+#include "shim/base/thresholds.h"
 #include "shim/metrics/slowest.h"
+#include "shim/output/health_problems.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -95,22 +96,17 @@ static const struct health well = {
 static void expect_troubles(const struct health *health, const char *wanted)
 {
 	char found[512] = "";
-	const json_t *trouble;
-	struct out out;
-	size_t i;
+	struct problems problems;
 
-	out_init(&out);
-	out_begin_list(&out, "troubles");
-	trouble_put(&out, health, NOW_S);
-	json_array_foreach(json_object_get(out.open[0], "troubles"), i, trouble)
-	{
+	problems_init(&problems, PROBLEMS_WITH_TEXTS);
+	health_problems_add(&problems, health, NOW_S);
+	for (size_t i = 0; i < problems.count; i++) {
 		size_t used = strlen(found);
 
-		snprintf(found + used, sizeof(found) - used, "%s ",
-			 json_string_value(json_object_get(trouble, "alert")));
+		snprintf(found + used, sizeof(found) - used, "%s ", problems.list[i].name);
 	}
 	assert_string_equal(found, wanted);
-	out_fini(&out);
+	problems_fini(&problems);
 }
 
 #define EXPECT_WITH(field, value, wanted)                                                          \
@@ -143,17 +139,34 @@ static void test_problems_are_sorted_by_severity_and_keep_their_order(void **sta
 	static const char *const severities[] = {"info", "warning", "critical", "warning",
 						 "critical"};
 	static const int wanted[] = {2, 4, 1, 3, 0};
-	json_t *list = json_array();
+	struct problem problem = problem_of(PROBLEM_NOTICE, NULL);
+	struct problems problems;
 
 	(void)state;
-	for (int i = 0; i < 5; i++)
-		json_array_append_new(list,
-				      json_pack("{ss si}", "severity", severities[i], "n", i));
-	trouble_sort(list);
+	problems_init(&problems, PROBLEMS_WITH_TEXTS);
+	for (int i = 0; i < 5; i++) {
+		problem.severity = severity_named(severities[i]);
+		problems_report(&problems, problem, "%d", i);
+	}
 	for (size_t i = 0; i < 5; i++)
-		assert_int_equal(json_integer_value(json_object_get(json_array_get(list, i), "n")),
-				 wanted[i]);
-	json_decref(list);
+		assert_int_equal(problems.list[i].cause[0] - '0', wanted[i]);
+	problems_fini(&problems);
+}
+
+static void test_an_omitted_problem_still_needs_an_operator(void **state)
+{
+	struct problems problems;
+
+	(void)state;
+	problems_init(&problems, PROBLEMS_WITH_TEXTS);
+	for (int i = 0; i < 2000; i++)
+		problems_raise(&problems, PROBLEM_NOTICE, "%4000d", i);
+	problems_raise(&problems, PROBLEM_ENGINE_DEAD, "%5000d", 0);
+	assert_int_equal(problems.count + problems.omitted, 2001);
+	assert_int_equal(problems.list[0].severity, SEVERITY_INFO);
+	assert_int_equal(problems.worst, SEVERITY_CRITICAL);
+	assert_string_equal(problems_summarize(&problems).text, "");
+	problems_fini(&problems);
 }
 
 /* --- the slowest requests --------------------------------------------------------------------- */
@@ -221,6 +234,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_texts_of_others_are_escaped),
 		cmocka_unit_test(test_commands_become_code),
+		cmocka_unit_test(test_an_omitted_problem_still_needs_an_operator),
 		cmocka_unit_test(test_problems_are_sorted_by_severity_and_keep_their_order),
 		cmocka_unit_test(test_figures_are_for_people),
 		cmocka_unit_test(test_a_gap_in_a_line_is_marked),
