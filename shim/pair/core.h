@@ -3,6 +3,7 @@
  * publish that state.  Internal to shim/pair.
  *
  *     pair.c        the public interface; starts and stops everything
+ *     requests.c    executes an operator's requests
  *     driver.c      executes the decisions of the election
  *     the parts     reconfigure.h, pair_witness.h, low_disk.h, repair.h, demote.h,
  *                   divergence_send.h, divergence_apply.h

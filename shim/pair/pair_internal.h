@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pair_internal.h - what pair.c and driver.c share. core.h shows how they relate to the other
- * parts.  Threads: the pair's loop, except for the atomic fields. */
+/* pair_internal.h - what pair.c, requests.c and driver.c share. core.h shows how they relate to the
+ * other parts.  Threads: the pair's loop, except for the atomic fields. */
 #ifndef SHIM_PAIR_PAIR_INTERNAL_H
 #define SHIM_PAIR_PAIR_INTERNAL_H
 
