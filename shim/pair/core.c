@@ -29,6 +29,7 @@ static bool is_free(const struct election *election)
 void core_publish_status(struct pair_core *core)
 {
 	const struct election *election = &core->election;
+	const struct member_record *member = &core->state.member;
 
 	pthread_mutex_lock(&core->lock);
 	core->status.role = election->role;
@@ -41,6 +42,12 @@ void core_publish_status(struct pair_core *core)
 	core->status.cannot_save = core->cannot_save && election->role == PAIR_WAITING;
 	core->status.incidents = core->state.member.history.incidents;
 	core->status.peer_incidents = core->peer_incidents;
+	core->status.state_number = election->number + member->history.serial;
+	core->status.is_connected = election->connected;
+	core->status.is_leaving = election->intent == INTENT_STOP || core->is_fatal;
+	core->status.is_copied = member->history.is_copied;
+	core->status.is_rejected = member->is_refused || member->is_unknown;
+	memcpy(core->status.peer_addresses, member->others, sizeof(member->others));
 	core->is_free = core->is_fatal || is_free(election);
 	if (core->is_free)
 		pthread_cond_broadcast(&core->left);
@@ -73,6 +80,7 @@ bool core_write_facts(struct pair_core *core)
 		ancestry_record(core);
 		pair_state_disk(core->data_dir, core->state.member.disk);
 	}
+	core->state.member.history.is_copied &= !facts->in_sync;
 	core->state.member.history.serial++;
 	core->state.member.facts = core->election.facts;
 	e = pair_state_write(&core->state, problem);

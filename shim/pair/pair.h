@@ -147,6 +147,12 @@ struct pair_status {
 	bool cannot_save;   /* the member waits, because it cannot save its database to a file */
 	unsigned incidents; /* enum pair_incident: not acknowledged yet */
 	unsigned peer_incidents; /* the same, as the peer last reported them */
+	uint64_t state_number;	 /* changes with the role, the stored facts and each new session */
+	bool is_connected;	 /* a session is open, even if the peer has sent no state yet */
+	bool is_leaving;	 /* the member stops, or has taken itself out of service */
+	bool is_copied;		 /* see struct pair_history */
+	bool is_rejected;	 /* the peer has rejected this member's key or identity */
+	char peer_addresses[TRANSPORT_ADDRESSES_MAX][PAIR_ADDRESS_BYTES];
 	enum repair_step repair;
 	bool is_replacing; /* the corrupt database was set aside, and the member is not in sync */
 	bool is_suspended; /* see repair.h */
@@ -169,6 +175,9 @@ struct pair_request {
 	bool needs_sync;      /* refuse with pair_refusal_behind if the member is behind */
 	bool acknowledges;    /* clear the incidents of both members */
 	struct pair_status before, status;
+	/* Returns NULL or a reason to refuse the intent, given `before`.  It runs on the pair's
+	 * thread, so no event comes between the check and the intent.  May be NULL. */
+	const char *(*check)(struct pair_request *request);
 	void (*done)(struct pair_request *request, const char *refusal);
 };
 extern const char pair_refusal_behind[];

@@ -6,11 +6,13 @@
 
 const char pair_refusal_behind[] = "cannot promote this member: it is behind its peer";
 
-static const char *apply_intent(struct ha_pair *pair, const struct pair_request *request)
+static const char *apply_intent(struct ha_pair *pair, struct pair_request *request)
 {
 	struct election trial = pair->core.election;
-	const char *refusal = election_set_intent(&trial, request->intent);
+	const char *refusal = request->check ? request->check(request) : NULL;
 
+	if (!refusal)
+		refusal = election_set_intent(&trial, request->intent);
 	if (!refusal && request->needs_sync && election_is_behind(&pair->core.election))
 		refusal = pair_refusal_behind;
 	if (refusal || request->is_dry_run)

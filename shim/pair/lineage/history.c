@@ -12,6 +12,7 @@ bool history_encode(const struct pair_history *history, const struct election_fa
 	record.cluster_id = history->cluster_id;
 	record.is_adopting = history->is_adopting;
 	record.is_repairing = history->is_repairing;
+	record.is_copied = history->is_copied;
 	record.settled = history->settled;
 	record.noted_from = history->noted_from;
 	record.noted_users = history->noted_users;
@@ -67,6 +68,7 @@ bool history_decode(struct bytes record, struct pair_history *ret_history,
 		.cluster_id = in->cluster_id,
 		.is_adopting = in->is_adopting,
 		.is_repairing = in->is_repairing,
+		.is_copied = in->is_copied,
 		.settled = in->settled,
 		.noted_from = in->noted_from,
 		.noted_users = in->noted_users,

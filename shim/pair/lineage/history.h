@@ -44,7 +44,8 @@ struct pair_history {
 	uint64_t cluster_id; /* 0: not recorded yet */
 	bool is_adopting;    /* a full copy is about to replace the database */
 	bool is_repairing;   /* a corrupt database was set aside, and the member is still stale */
-	int64_t settled;     /* see struct lineage, like the next two */
+	bool is_copied;	 /* the file was copied here, and the member has not been in sync since */
+	int64_t settled; /* see struct lineage, like the next two */
 	int64_t noted_from;
 	uint64_t noted_users; /* the revision of the users when `noted_from` was recorded */
 	struct lineage_release release;

@@ -97,6 +97,7 @@ static void give_up_lead(struct member_record *member)
 /* A copied file may be an old one, so the member leads only after it has compared with its peer. */
 static void doubt_copied_file(struct member_record *member)
 {
+	member->history.is_copied = !member->facts.degraded && !member->history.is_adopting;
 	if (!member->facts.in_sync || member->facts.degraded)
 		return;
 	log_warn("pair: the database file was copied or moved; this member does not lead until it"
