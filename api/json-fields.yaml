@@ -139,7 +139,7 @@ outputs:
         kept-out, kept-out-at: A second machine with the site's identity that was rejected as a duplicate, and when
 
   kedge pair status:
-    sources: [shim/app/pair/paired_report.c]
+    sources: [shim/app/pair/paired_report.c, shim/app/pair/hub_promotion.c]
     tables:
       pair status:
         member: >-
@@ -150,6 +150,13 @@ outputs:
         replication: >-
           `in sync`, `catching up`, `not in sync` or `disconnected`
         revision: This member's revision
+        waiting: >-
+          At a site that has had no leader for 20 s: the ID of the `pair`, the `member`, its `epoch` and `revision`, the
+          `state` that a [promotion from the hub](../how-to/operate-a-pair.md#promote-a-member-from-the-hub) must name,
+          and the expected `verdict`, which is `granted` or a reason for a refusal
+        promotion: >-
+          The `id` and `verdict` of the hub's latest request. With `sync-hub-promotion`, also `pair`, `member` and
+          `epoch`, unless the member waits.
         lag-revisions: At a leader with a follower in sync, the revisions that the follower has not confirmed yet
         copied-rows: The progress of a full copy
         behind: True if this member is known to be behind the other
@@ -316,7 +323,8 @@ outputs:
     sources: [shim/app/commands/*.c, shim/app/pair/paired_answers.c, shim/app/serve/site_answer.c,
               shim/app/serve/answers.c, sync/enrol/print.c, sync/inspect/pending.c, sync/inspect/resolve.c,
               sync/inspect/restore.c, sync/inspect/rules_verbs.c, sync/inspect/whereabouts.c,
-              sync/inspect/pending_at_site.c, sync/inspect/objects.c]
+              sync/inspect/pending_at_site.c, sync/inspect/objects.c, shim/app/pair/site_promotion.c,
+              sync/hub/promotion_record.c]
     tables:
       other commands:
         kedge version: >-
@@ -356,6 +364,9 @@ outputs:
           In a dry run: `would-replace-database`
         kedge pair promote: >-
           `behind`, `revision`, `may-lose`
+        kedge pair promote --site: >-
+          `machine`, `revision`, `may-lose`, and `promotion` with `id`, `machine`, `requested`, `expires`, `phase`,
+          `reason` and `says`. `kedge doctor --site` has `promotion` too.
         kedge pair acknowledge: >-
           `acknowledged`, the number of incidents
         kedge pair leave: >-

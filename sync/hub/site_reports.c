@@ -3,6 +3,7 @@
 
 #include "shim/base/crc32c.h"
 #include "sync/hub/hub.h"
+#include "sync/hub/promotion_record.h"
 #include "sync/hub/report_list.h"
 #include "sync/hub/site_records.h"
 
@@ -19,6 +20,7 @@ struct received_report {
 	char site[ENROL_NAME_BYTES_MAX + 1];
 	json_t *report;
 	json_t *answer;
+	json_t *promotion_changes;
 };
 
 /* After `kedge site replace`, the site has no valid key until the new machine joins. */
@@ -41,10 +43,13 @@ const json_t *site_reports_of(const struct sync_hub *hub, const char *site)
 static bool edit_record(void *context, json_t *record, char problem[PROBLEM_BYTES])
 {
 	struct received_report *received = context;
+	const struct promotion_edit promotion = promotion_record_begin(
+		received->hub, received->site, record, received->promotion_changes);
 
 	json_object_clear(received->answer);
 	if (!report_list_add(json_object_get(record, "machines"), received->report))
 		return !problem_say(problem, ERR_NOMEM, "the hub is out of memory");
+	promotion_record_receive(&promotion, received->report, received->answer);
 	return true;
 }
 
@@ -53,6 +58,8 @@ static void on_stored(void *context, const char *problem)
 	struct received_report *received = context;
 	char *answer = problem ? NULL : json_dumps(received->answer, JSON_COMPACT);
 
+	if (!problem)
+		promotion_record_audit(received->site, received->promotion_changes);
 	if (answer)
 		link_reply_send(received->reply, LINK_ACCEPTED, bytes_of_string(answer));
 	else
@@ -61,6 +68,7 @@ static void on_stored(void *context, const char *problem)
 	free(answer);
 	json_decref(received->report);
 	json_decref(received->answer);
+	json_decref(received->promotion_changes);
 	free(received);
 }
 
@@ -93,6 +101,7 @@ static void store(struct sync_hub *hub, const struct enrol_site *site, struct by
 		.hub = hub,
 		.reply = reply,
 		.report = report_list_decode(request, key_of(site), clock_system.wall_ms(NULL)),
+		.promotion_changes = json_array(),
 		.answer = json_object()};
 	memcpy(received->site, site->name, sizeof(received->site));
 	if (received->report)

@@ -287,5 +287,15 @@ int pair_replace_run(const struct invocation *call)
 
 int pair_promote_run(const struct invocation *call)
 {
+	struct invocation at_hub = *call;
+
+	if (invocation_has(call, "--site")) {
+		at_hub.request = "pair promote-site";
+		invocation_remove(&at_hub, "--force"); /* It is implied, and confirms nothing. */
+		return ask_server(&at_hub);
+	}
+	if (invocation_has(call, "--peer-is-off") || invocation_has(call, "--valid") ||
+	    invocation_has(call, "--cancel"))
+		return verb_usage_error(call, "--peer-is-off, --valid and --cancel need --site.");
 	return ask_as(call, "--force", "pair go-on");
 }

@@ -79,6 +79,19 @@ static void print_machine(const json_t *machine)
 		puts("The checks found no problem.");
 }
 
+static void print_promotion(const json_t *promotion)
+{
+	if (!promotion)
+		return;
+	putchar('\n');
+	plain_line(stdout, "A promotion of machine %s was requested at %s (ID %s).",
+		   machine_report_text(promotion, "machine"),
+		   machine_report_text(promotion, "requested"),
+		   machine_report_text(promotion, "id"));
+	plain_line(stdout, "Its phase is \"%s\": %s.", machine_report_text(promotion, "phase"),
+		   machine_report_text(promotion, "says"));
+}
+
 static const char *connection_of(const json_t *site)
 {
 	if (!is_set(site, "joined"))
@@ -103,6 +116,7 @@ static void print_site(const json_t *site)
 		puts("No machine has sent a report, so the state of the machines is unknown.\n"
 		     "Each needs a kedge newer than 0.5.0, and `systemctl enable --now "
 		     "kedge-check.timer`.");
+	print_promotion(json_object_get(site, "promotion"));
 }
 
 /* --- the command ------------------------------------------------------------------------------ */

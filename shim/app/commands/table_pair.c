@@ -87,13 +87,25 @@ const struct command pair_commands[] = {
 		.summary = "Make this member the leader while its peer is down",
 		.details = "Use this command when a member is not serving and automatic failover is"
 			   " not possible. Make sure that the peer is stopped first, or you risk a"
-			   " split brain.",
+			   " split brain.\n"
+			   "At a hub, --site requests a forced promotion of that site's waiting "
+			   "member. The site must allow this with the option sync-hub-promotion.",
 		.examples = "kedge pair promote --dry-run\n"
-			    "kedge pair promote",
-		.flags =
-			FLAGS(SWITCH("--force", "Promote even if this member is known to be behind."
-						" Writes that only the peer has will be missing."),
-			      DRY_RUN),
+			    "kedge pair promote\n"
+			    "kedge pair promote --site berlin --peer-is-off",
+		.flags = FLAGS(
+			SWITCH("--force", "Promote even if this member is known to be behind."
+					  " Writes that only the peer has will be missing."),
+			FLAG("--site", "NAME",
+			     "At a hub, promote the waiting member of this site."),
+			SWITCH("--peer-is-off", "With --site, confirm that the other machine is "
+						"off, and accept an unknown loss of writes."),
+			FLAG("--valid", "DURATION",
+			     "With --site, how long the request is valid, up to 1h. Default: 15m.",
+			     .kind = FLAG_DURATION),
+			SWITCH("--cancel",
+			       "With --site, withdraw a request that has not been delivered."),
+			DRY_RUN),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = pair_promote_run,
 	},

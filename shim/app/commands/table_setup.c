@@ -68,6 +68,8 @@ const struct command setup_commands[] = {
 			SWITCH("--metered", "Reduce the idle traffic to the hub."),
 			SWITCH("--approve-from-hub", "Let operators at the hub approve the "
 						     "deletions that the site holds."),
+			SWITCH("--promote-from-hub", "Let operators at the hub promote a machine "
+						     "of the pair whose peer does not return."),
 			FLAG("--pod-access", "off|logs|all",
 			     "Allow kubectl logs through the hub, or also exec, attach, cp and "
 			     "port-forward. Default: off.",

@@ -9,6 +9,7 @@
 #include "shim/base/log.h"
 #include "shim/net/subnet.h"
 #include "shim/net/url.h"
+#include "shim/pair/promotion/presence.h"
 #include "sync/access/settings.h"
 #include "sync/link/proxy.h"
 #include "sync/rules/rules.h"
@@ -284,6 +285,21 @@ static void check_pod_access(const struct config *config, struct findings *findi
 			    "allows nothing, because no namespace is listed");
 }
 
+static void check_promotion(const struct config *config, struct findings *findings)
+{
+	const char *remedy = "set pair-virtual-ip to an address such as 10.0.0.10, or to none";
+	const char *text = config->pair_virtual_ip;
+	struct sockaddr_storage address;
+
+	if (config->sync_hub_promotion && !text[0])
+		complain(config, CONFIG_sync_hub_promotion, findings, remedy,
+			 "--sync-hub-promotion requires --pair-virtual-ip");
+	if (text[0] && strcmp(text, NO_VIRTUAL_IP) != 0 &&
+	    !presence_parse_virtual_ip(text, &address))
+		complain(config, CONFIG_pair_virtual_ip, findings, remedy,
+			 "invalid address \"%.80s\"", text);
+}
+
 /* --- all of it -------------------------------------------------------------------------------- */
 
 void config_check(const struct config *config, struct findings *findings)
@@ -327,4 +343,5 @@ void config_check(const struct config *config, struct findings *findings)
 	check_data_dir(config, findings);
 	check_proxies(config, findings);
 	check_pod_access(config, findings);
+	check_promotion(config, findings);
 }

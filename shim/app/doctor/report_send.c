@@ -4,6 +4,7 @@
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/ownership.h"
 #include "shim/app/cli/verb.h"
+#include "shim/app/doctor/promotion_relay.h"
 #include "shim/app/doctor/report_pace.h"
 #include "shim/app/runtime/join_proxy.h"
 #include "shim/app/runtime/recorded_findings.h"
@@ -236,6 +237,7 @@ static enum report_outcome deliver(struct report_sender *sender, json_t *report)
 	json_t *answer = NULL;
 	enum report_outcome outcome = call_hub(sender, report, &answer);
 
+	promotion_relay(sender->recorded, answer);
 	json_decref(answer);
 	return outcome;
 }

@@ -2,6 +2,7 @@
 #include "shim/app/pair/paired.h"
 
 #include "shim/app/pair/divergence_merge.h"
+#include "shim/app/pair/hub_promotion.h"
 #include "shim/app/pair/hub_witness.h"
 #include "shim/app/pair/identity_sync.h"
 #include "shim/app/pair/lost_site.h"
@@ -231,6 +232,7 @@ static void on_tick(void *context)
 	pair_term_save(&program->member->term);
 	forward_refresh(program->forward);
 	lost_site_tick(program);
+	hub_promotion_tick(program);
 	if (!identity_sync_tick(program->identity) || atomic_exchange(&program->hands_over, true))
 		return;
 	on_restart(program, "the sync identity has changed");
@@ -306,6 +308,8 @@ bool paired_open(struct program *program)
 		e = divergence_merge_new(&program->config, &program->merge, program->problem);
 	if (!e)
 		e = identity_sync_new(program->config.data_dir, &program->identity);
+	if (!e)
+		e = hub_promotion_new(program->config.data_dir, &program->promotion);
 	if (!e) {
 		hooks.forward = forward_receiver(program->forward);
 		hooks.identity = identity_sync_receiver(program->identity);

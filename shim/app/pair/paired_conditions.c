@@ -71,13 +71,16 @@ __attribute__((format(printf, 4, 5))) static void add(const struct condition_lis
 						      enum condition_id id, const char *remedy,
 						      const char *format, ...)
 {
-	char cause[CONDITION_TEXT_BYTES];
+	bool needs_leader = id >= CONDITION_NO_DATA && id <= CONDITION_NO_QUORUM;
+	char cause[CONDITION_TEXT_BYTES], advice[CONDITION_TEXT_BYTES];
 	va_list args;
 
 	va_start(args, format);
 	vsnprintf(cause, sizeof(cause), format, args);
 	va_end(args);
-	list->fn(list->context, &(struct pair_condition){id, cause, remedy});
+	snprintf(advice, sizeof(advice), "%s%s", remedy,
+		 needs_leader ? list->view->promotion_advice : "");
+	list->fn(list->context, &(struct pair_condition){id, cause, advice});
 }
 
 /* --- a member that is not serving ------------------------------------------------------------- */

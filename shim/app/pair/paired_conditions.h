@@ -14,6 +14,7 @@
 #include "shim/pair/pair.h"
 
 #define CONDITION_TEXT_BYTES (KEPT_PATH_BYTES + 1024)
+#define PROMOTION_ADVICE_BYTES 256
 
 /* All that the conditions depend on. */
 struct pair_view {
@@ -28,6 +29,7 @@ struct pair_view {
 		char last_path[KEPT_PATH_BYTES];
 	} kept[KEPT_KINDS];
 	int corrupt_count; /* of the databases that repairs have set aside */
+	char promotion_advice[PROMOTION_ADVICE_BYTES]; /* from hub_promotion_advise() */
 };
 
 enum condition_id {
@@ -82,7 +84,7 @@ extern const struct condition_kind condition_kinds[CONDITION_COUNT];
 
 struct pair_condition {
 	enum condition_id id;
-	const char *cause; /* valid during the call */
+	const char *cause; /* valid during the call, like the remedy */
 	const char *remedy;
 };
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/pair/paired_report.h"
 
+#include "shim/app/pair/hub_promotion.h"
 #include "shim/app/pair/paired.h"
 #include "shim/app/pair/paired_conditions.h"
 #include "shim/base/clock.h"
@@ -87,6 +88,7 @@ static void view_init(struct pair_view *view, const struct program *program,
 				   .has_space = is_stalled || store_has_room(program->store),
 				   .is_defragmenting = store_is_defragmenting(program->store)};
 	view->mismatch_count = paired_mismatches(program, view->mismatches);
+	hub_promotion_advise(program, status, view->promotion_advice);
 }
 
 struct pair_reporting {
@@ -277,6 +279,8 @@ void paired_report(const struct program *program, const struct pair_status *stat
 		out_format(out, "last-event", "%s", status->event);
 		out_time(out, "last-event-at", status->event_ms);
 	}
+	if (form == OUT_JSON)
+		hub_promotion_put(program, status, out);
 	put_conditions(program, status, form, out);
 }
 

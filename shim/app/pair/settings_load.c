@@ -110,6 +110,7 @@ void pair_settings_load(struct pair_settings *settings, const struct config *con
 	add_switch(settings, "sync-listen", config->sync_listen[0]);
 	add_switch(settings, "sync-etcd", config->sync_etcd[0]);
 	add_switch(settings, "sync-events", config->sync_events);
+	add_switch(settings, "sync-hub-promotion", config->sync_hub_promotion);
 	add(settings, "pod-access", "%s", config->pod_access);
 	add_list(settings, "pod-access-namespaces", config->pod_access_namespaces);
 	add(settings, SETTING_RULES, "%s", "");

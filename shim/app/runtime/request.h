@@ -22,10 +22,13 @@ struct control_request {
 	const char *addresses;
 	const char *witness;
 	const char *witness_token;
+	const char *lifetime;
 	int64_t timeout_ns;
 	bool waits_for_delivery;
 	bool holds;
 	bool is_forced;
+	bool is_peer_off;
+	bool cancels;
 	bool is_dry_run;
 	struct question question; /* the request in the form that sync/inspect takes */
 };

@@ -2,8 +2,10 @@
 #include "shim/app/serve/answers.h"
 
 #include "shim/app/pair/divergence_merge.h"
+#include "shim/app/pair/hub_promotion.h"
 #include "shim/app/pair/pair_set.h"
 #include "shim/app/pair/paired.h"
+#include "shim/app/pair/site_promotion.h"
 #include "shim/app/runtime/audit_trail.h"
 #include "shim/app/serve/internal.h"
 #include "shim/app/serve/site_answer.h"
@@ -289,6 +291,9 @@ const struct request_type request_types[] = {
 	{"pair switchover", paired_answer_switchover, PAIR, .frozen = "--dry-run"},
 	{"pair go-on", paired_answer_promote, PAIR, .frozen = "--force", .added = "--dry-run"},
 	{"pair promote", paired_answer_promote, PAIR, .frozen = "--force|--dry-run"},
+	{"pair promote-site", site_promotion_answer, SYNC,
+	 .added = "--site|--peer-is-off|--valid|--cancel|--dry-run"},
+	{"pair hub-promote", hub_promotion_answer, PAIR, .added = "ARG"},
 	{"pair replace", pair_set_answer, PAIR, .frozen = "", .added = "--address"},
 	{"pair replace-preview", pair_set_answer, PAIR, .frozen = "--address"},
 	{"pair set", pair_set_answer, PAIR, .frozen = "--address|--witness|--witness-token"},

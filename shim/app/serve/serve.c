@@ -2,6 +2,7 @@
 #include "shim/app/serve/serve.h"
 
 #include "shim/app/pair/divergence_merge.h"
+#include "shim/app/pair/hub_promotion.h"
 #include "shim/app/pair/hub_witness.h"
 #include "shim/app/pair/identity_sync.h"
 #include "shim/app/pair/paired.h"
@@ -122,6 +123,7 @@ static void stop_all(struct program *program)
 	pair_member_free(program->member);
 	identity_sync_free(program->identity);
 	divergence_merge_free(program->merge);
+	hub_promotion_free(program->promotion);
 	hub_witness_free(program->witness);
 	self_repair_remember(program);
 	store_close(program->store);

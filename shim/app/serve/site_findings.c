@@ -4,6 +4,7 @@
 #include "shim/app/runtime/program.h"
 #include "shim/base/exit.h"
 #include "sync/hub/hub.h"
+#include "sync/hub/promotion_record.h"
 #include "sync/hub/site_problems.h"
 #include "sync/hub/site_reports.h"
 #include "sync/service/service.h"
@@ -69,6 +70,8 @@ void site_findings_answer(struct program *program, const struct control_request 
 	} else {
 		out_init(&out);
 		put_site(&out, hub, &listed);
+		promotion_record_put(json_object_get(site_records_get(hub, name), "promotion"),
+				     clock_system.wall_ms(NULL), request->to.form, &out);
 		answer_out(&request->to, EXIT_OK, &out);
 	}
 }

@@ -72,6 +72,8 @@ static bool check_flags(const struct setup *setup, const struct machine_plan *pl
 	} rules[] = {
 		{"--witness", is_first, on_first},
 		{"--witness-token-file", is_first, on_first},
+		{"--promote-from-hub", plan->options.virtual_ip,
+		 "to a pair, which needs --virtual-ip"},
 		{"--address", plan->options.virtual_ip, "to a pair, which needs --virtual-ip"},
 		{"--replace-member", plan->is_member && !plan->setup_token,
 		 "on the remaining machine of a pair"},

@@ -2,6 +2,7 @@
 #include "shim/app/setup/site_options.h"
 
 #include "shim/app/doctor/host_settings.h"
+#include "shim/app/doctor/k3s.h"
 #include "shim/base/plain.h"
 #include "shim/output/out.h"
 
@@ -27,8 +28,8 @@ static json_t *read_last_options(const struct setup *setup, bool is_member)
 static void apply_flags(const struct invocation *call, json_t *json)
 {
 	static const char *const flags[] = {
-		"--virtual-ip", "--pod-access", "--pod-access-namespaces",
-		"--flash",	"--metered",	"--approve-from-hub"};
+		"--virtual-ip", "--pod-access",	      "--pod-access-namespaces", "--flash",
+		"--metered",	"--approve-from-hub", "--promote-from-hub"};
 
 	for (size_t i = 0; i < sizeof(flags) / sizeof(*flags); i++) {
 		const char *text = invocation_text(call, flags[i]);
@@ -81,11 +82,12 @@ bool site_options_load(const struct setup *setup, const json_t *of_token, bool i
 	if (of_token && !json_equal(of_token, options->json))
 		return setup_fail("the options differ from those of the other machine. The token "
 				  "contains the options, so pass only the token");
-	if (json_unpack_ex(options->json, &error, JSON_STRICT, "{s?s s?s s?s s?b s?b s?b}",
+	if (json_unpack_ex(options->json, &error, JSON_STRICT, "{s?s s?s s?s s?b s?b s?b s?b}",
 			   "virtual-ip", &options->virtual_ip, "pod-access", &options->pod_access,
 			   "pod-access-namespaces", &options->pod_access_namespaces, "flash",
 			   &options->flash, "metered", &options->metered, "approve-from-hub",
-			   &options->approve_from_hub))
+			   &options->approve_from_hub, "promote-from-hub",
+			   &options->promote_from_hub))
 		return setup_fail("the options in %s are not those of this release (%s). Upgrade "
 				  "kedge on this machine",
 				  of_token ? "the token" : SITE_OPTIONS_FILE, error.text);
@@ -94,6 +96,19 @@ bool site_options_load(const struct setup *setup, const json_t *of_token, bool i
 	if (!options->pod_access && invocation_has(setup->call, "--pod-access-namespaces"))
 		return setup_fail("--pod-access-namespaces needs --pod-access logs or all");
 	return !options->pod_access || check_pod_access(options);
+}
+
+static void describe_promotion(struct setup *setup, const char *virtual_ip,
+			       struct managed_file *file)
+{
+	char port[HOST_VALUE_BYTES] = "6443";
+
+	(void)k3s_setting("k3s", "https-listen-port", port);
+	managed_file_print(file, "sync-hub-promotion: true\npair-virtual-ip: %s:%s\n", virtual_ip,
+			   port);
+	setup_say(setup, SETUP_CHOICES,
+		  "Operators at the hub can promote a machine that waits for its peer. The site "
+		  "then runs without the writes that only the peer has.");
 }
 
 void site_options_describe(struct setup *setup, const struct site_options *options,
@@ -129,6 +144,8 @@ void site_options_describe(struct setup *setup, const struct site_options *optio
 			  "that this site holds. These guards therefore do not protect the site "
 			  "from its hub.");
 	}
+	if (options->promote_from_hub && options->virtual_ip)
+		describe_promotion(setup, options->virtual_ip, file);
 	if (options->pod_access) {
 		managed_file_print(file, "pod-access: %s\npod-access-namespaces: '%s'\n",
 				   options->pod_access, options->pod_access_namespaces);

@@ -24,6 +24,7 @@ struct site_options {
 	int flash; /* The switches have the type that jansson fills in. */
 	int metered;
 	int approve_from_hub;
+	int promote_from_hub;
 };
 
 /* Starts from the options of a token, or else from those of the last run, and applies the flags. */
