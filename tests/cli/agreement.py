@@ -99,6 +99,7 @@ CASES = [
     *values("sync-etcd-cacert", ["{pki}/a.crt"], BAD_FILES, ETCD),
     *values("sync-etcd-cert", ["{pki}/a.crt"], ["file", ""], ETCD + "--sync-etcd-key={pki}/a.key "),
     *values("sync-etcd-key", [], ["missing", "{pki}/b.key"], ETCD + "--sync-etcd-cert={pki}/a.crt "),
+    *values("pair-virtual-ip", ["none", "127.0.0.1", "[::1]:443"], ["", "127.0.0.1/8"], "--sync-hub-promotion "),
     *values("pod-access", ["logs", "all"], ["true", ""]),
     *values("pod-access-namespaces", ["shop,team-*", ""], ["Shop", "shop,"]),
     *values("pod-access-server", ["https://localhost:{b}"], ["http://127.0.0.1:{b}", "https://127.0.0.1"]),

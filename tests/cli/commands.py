@@ -201,6 +201,7 @@ def check_requests(recorder):
         "pair go-on": "pair go-on",
         "pair go-on --dry-run": "pair go-on --dry-run",
         "pair promote": "pair promote",
+        "pair promote --site a --force --peer-is-off": "pair promote-site --site a --peer-is-off",
         "pair promote --force": "pair go-on",
         "pair promote --force --dry-run=true": "pair go-on --dry-run",
         "pair go-on --data-dir --dry-run": None,

@@ -132,6 +132,7 @@ def refusals(host):
         host.refuses(f"k3s --virtual-ip {address}", "not a free address")
     host.refuses(f"{PAIR}/24", "without a prefix length")
     host.refuses(f"{PAIR} --witness hub", "needs a token from the hub")
+    host.refuses("k3s --promote-from-hub", "needs --virtual-ip")
     host.refuses("k3s --witness none", "applies only with --virtual-ip")
     host.refuses("k3s --pod-access all --pod-access-namespaces $'a\\nname: b'", "list of namespaces")
     host.refuses("k3s --pod-access all", "list of namespaces")
