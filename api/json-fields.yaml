@@ -418,7 +418,7 @@ outputs:
           `rejected`, `dependent`. In a dry run: `would-reject`, and the first 100 `keys`.
 
   /status.json:
-    sources: [shim/app/status/status.c, shim/output/problems.c,
+    sources: [shim/app/status/status*.c, shim/output/problems.c,
               shim/app/pair/paired_report.c, sync/service/conflicts.c, sync/host/site_status.c]
     tables:
       /status.json:
@@ -444,11 +444,21 @@ outputs:
         conflicts: Open conflicts, each as `kedge conflicts list` prints it, with an explanation in `explained`
         conflicts-open, conflicts-held: The number of open conflicts, and of pending changes
         sites-count, sites-linked: The number of sites, and of connected sites
+        sites-critical, sites-warning, sites-invited: >-
+          The number of sites with a critical problem, of other sites that have a warning or are disconnected, and of
+          unused invitations
+        sites-filter, sites-matching: >-
+          The [filter](../how-to/status-page.md#filter-the-list) of the request, and the number of sites that match it
+        sites-offset, sites-next-offset: The offset of the request, and that of the next sites if there are more
         sites: Up to 500 sites, each with its name in `site`, its `troubles`, and the figures that it last reported
         status: >-
           A site's state: `in sync`, `sending`, `stalled`, `disconnected` or `invited`
         state: >-
           An older form of `status`: `even`, `sending`, `away` or `invited`
+        versions: The releases that the site's machines run
+        labels, labels-problem: The labels of the fleet's Site object, and why labels may be missing or out of date
+        machines, complete, received, age-seconds: >-
+          As in `kedge doctor --site`. They appear only in `/sites/NAME.json`, which has the fields of one site.
         seen, told: When the site was last connected, and when it last reported its figures
         lag-revisions, lag-ms, unsent-seconds: >-
           How far the site is behind the hub, and for how long the hub has been behind the site. Ignore these for a

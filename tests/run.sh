@@ -102,6 +102,7 @@ part pod_access tests/sync/access/run.py build/kedge
 part disclosure tests/sync/hub/disclosure.py build/kedge
 part queries tests/fleet/query/run.sh
 part monitoring tests/cli/observe/run.sh
+part site_pages tests/cli/observe/sites.py build/kedge
 part untrusted_names tests/cli/observe/text.sh
 part site_approvals tests/sync/partition/gates.sh
 part site_failure tests/sync/partition/failed.sh

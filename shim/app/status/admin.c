@@ -2,12 +2,15 @@
 #include "shim/app/status/admin.h"
 
 #include "shim/app/status/page.h"
+#include "shim/app/status/page_queue.h"
 #include "shim/app/status/status.h"
+#include "shim/app/status/status_sites.h"
 #include "shim/base/base64.h"
-#include "shim/base/clock.h"
 #include "shim/base/log.h"
 #include "shim/base/plain.h"
 #include "shim/net/host_port.h"
+#include "sync/host/internal.h"
+#include "sync/mirror/mirrors.h"
 
 #include <arpa/inet.h>
 #include <openssl/evp.h>
@@ -23,8 +26,9 @@ struct admin {
 	struct server *server;
 	char policy[POLICY_BYTES];
 	struct http_header page_headers[6];
-	json_t *status; /* as of made_ms */
-	int64_t made_ms;
+	struct page_queue queue;
+	struct site_labels labels;
+	atomic_bool is_stopping;
 };
 
 static const struct http_header json_headers[] = {
@@ -54,46 +58,26 @@ static bool is_trusted_name(const struct http_request *request)
 
 /* --- answers ---------------------------------------------------------------------------------- */
 
-static const json_t *status_now(struct admin *admin)
-{
-	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS;
-	struct out out;
-
-	if (admin->status && now_ms - admin->made_ms < ADMIN_FRESH_MS)
-		return admin->status;
-	json_decref(admin->status);
-	admin->status = NULL;
-	out_init(&out);
-	status_page_put(admin->program, &out);
-	if (!out.err)
-		admin->status = json_incref(out.open[0]);
-	out_fini(&out);
-	admin->made_ms = now_ms;
-	return admin->status;
-}
-
 static int append_json(const char *text, size_t size, void *context)
 {
 	return plain_append(context, PLAIN_JSON, bytes_of(text, size)) ? 0 : -1;
 }
 
-static bool serve_json(struct admin *admin, struct http_reply *reply)
+static bool serve_json(const json_t *status, struct http_reply *reply)
 {
-	const json_t *status = status_now(admin);
-
 	reply->content_type = "application/json";
 	reply->headers = json_headers;
-	return status && !json_dump_callback(status, append_json, &reply->body, JSON_INDENT(1)) &&
+	return !json_dump_callback(status, append_json, &reply->body, JSON_INDENT(1)) &&
 	       buffer_append(&reply->body, BYTES_LITERAL("\n"));
 }
 
-static bool serve_page(struct admin *admin, struct http_reply *reply)
+static bool serve_page(struct admin *admin, const struct page_request *request,
+		       const json_t *status, struct http_reply *reply)
 {
-	const json_t *status = status_now(admin);
-
 	reply->content_type = "text/html; charset=utf-8";
 	reply->headers = admin->page_headers;
-	return status && page_write(status, &reply->body);
+	return request->site[0] ? page_write_site(status, &reply->body)
+				: page_write(status, &reply->body);
 }
 
 static void refuse(struct http_reply *reply, int status, const char *text)
@@ -105,12 +89,43 @@ static void refuse(struct http_reply *reply, int status, const char *text)
 	buffer_append(&reply->body, bytes_of_string(text));
 }
 
+/* Returns false if the requested site does not exist. */
+static bool put_status(struct admin *admin, const struct page_request *request, struct out *out)
+{
+	struct sync_daemon *sync = admin->program->sync;
+
+	site_labels_update(&admin->labels);
+	if (request->site[0])
+		return sync && status_site_put(sync, &admin->labels, request->site, out);
+	status_page_put(admin->program, out);
+	if (sync)
+		status_sites_put(sync, &admin->labels, request, out);
+	return true;
+}
+
+static void serve(struct page_queue *queue, const struct page_request *request,
+		  struct http_reply *reply)
+{
+	struct admin *admin = container_of(queue, struct admin, queue);
+	struct out out;
+
+	out_init(&out);
+	if (atomic_load(&admin->is_stopping))
+		refuse(reply, 503, "The server is stopping.\n");
+	else if (!put_status(admin, request, &out))
+		refuse(reply, 404, "This server has no site with that name.\n");
+	else if (out.err || !(request->is_json ? serve_json(out.open[0], reply)
+					       : serve_page(admin, request, out.open[0], reply)))
+		refuse(reply, 503,
+		       "Cannot build the page: it is too large, or the server is out of memory.\n");
+	out_fini(&out);
+}
+
 static void on_http(void *context, const struct http_request *request, struct http_reply *ret_reply)
 {
 	struct admin *admin = context;
-	bool is_served;
+	struct page_request page = {0};
 
-	ret_reply->status = 200;
 	if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0) {
 		ret_reply->allow = "GET, HEAD";
 		refuse(ret_reply, 405, "The status page is read-only. Use the kedge command.\n");
@@ -123,20 +138,24 @@ static void on_http(void *context, const struct http_request *request, struct ht
 		       " prevent DNS rebinding.\n");
 		return;
 	}
-	if (!strcmp(request->path, "/"))
-		is_served = serve_page(admin, ret_reply);
-	else if (!strcmp(request->path, "/status.json"))
-		is_served = serve_json(admin, ret_reply);
-	else {
-		refuse(ret_reply, 404, "Not found. This port serves / and /status.json.\n");
-		return;
-	}
-	if (!is_served)
-		refuse(ret_reply, 503,
-		       "Cannot build the page: it is too large, or the server is out of memory.\n");
+	if (!page_request_read_path(&page, request->path))
+		refuse(ret_reply, 404,
+		       "Not found. This port serves /, /status.json, /sites/NAME and"
+		       " /sites/NAME.json.\n");
+	else if (!page_request_read_query(&page, request->query))
+		refuse(ret_reply, 400,
+		       "The filter must be URL-encoded and have at most 255 bytes, and the offset"
+		       " must be a number.\n");
+	else if (!(ret_reply->later = page_queue_add(&admin->queue, &page)))
+		refuse(ret_reply, 503, "Too many requests are waiting. Try again later.\n");
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
+
+static bool is_hub(const struct program *program)
+{
+	return program->sync && program->sync->is_hub;
+}
 
 static bool hash_of(struct bytes text, char hash[HASH_BYTES])
 {
@@ -147,7 +166,8 @@ static bool hash_of(struct bytes text, char hash[HASH_BYTES])
 	       base64_encode(hash, bytes_of(digest, size), BASE64_STANDARD) > 0;
 }
 
-/* Nothing but the page's own style and script counts, whatever a key's name may smuggle in. */
+/* Nothing but the page's own style and script counts, whatever a key's name may smuggle in.  Only
+ * a hub's page has a form, which is the filter. */
 static bool make_headers(struct admin *admin)
 {
 	char style[HASH_BYTES], script[HASH_BYTES];
@@ -156,9 +176,9 @@ static bool make_headers(struct admin *admin)
 		return false;
 	snprintf(admin->policy, sizeof(admin->policy),
 		 "default-src 'none'; style-src 'sha256-%s'; script-src 'sha256-%s'; connect-src"
-		 " 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors"
+		 " 'self'; img-src data:; base-uri 'none'; form-action '%s'; frame-ancestors"
 		 " 'none'",
-		 style, script);
+		 style, script, is_hub(admin->program) ? "self" : "none");
 	admin->page_headers[0] = (struct http_header){"content-security-policy", admin->policy};
 	admin->page_headers[1] = (struct http_header){"referrer-policy", "no-referrer"};
 	memcpy(&admin->page_headers[2], json_headers, sizeof(json_headers));
@@ -202,15 +222,22 @@ enum err admin_open(struct program *program, const struct tls_config *tls, struc
 		return fault(ERR_NOMEM, "the status page");
 	*ret_admin = admin;
 	admin->program = program;
+	page_queue_init(&admin->queue, program_control_loop(program), serve);
 	if (!url_list_init(&admin->urls, program->config.listen_admin_urls) || !make_headers(admin))
 		e = fault(ERR_NOMEM, "the status page");
+	if (!e && is_hub(program))
+		e = site_labels_start(&admin->labels, program->store,
+				      program->mirrors ? mirrors_config(program->mirrors)->access
+						       : NULL);
 	return e ? e : listen_on(admin, tls, problem);
 }
 
 void admin_stop(struct admin *admin)
 {
-	if (admin && admin->server)
-		server_stop(admin->server, 0);
+	if (!admin || !admin->server)
+		return;
+	atomic_store(&admin->is_stopping, true);
+	server_stop(admin->server, 0);
 }
 
 void admin_close(struct admin *admin)
@@ -219,6 +246,6 @@ void admin_close(struct admin *admin)
 		return;
 	server_free(admin->server);
 	url_list_fini(&admin->urls);
-	json_decref(admin->status);
+	site_labels_stop(&admin->labels);
 	free(admin);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* admin.h - the admin listener of --listen-admin-urls: the status page and nothing that writes.
  *
- *	/		the page, for people
- *	/status.json	the same, for programs
+ * page_request.h lists its URLs.
  *
  * Whoever reaches it reads names of keys, of sites and of clients, never values: so it belongs on
  * loopback.  There it answers only to names that no other page can give itself (a page in the
@@ -10,7 +9,7 @@
  *
  * Ownership: admin_open() .. admin_close(); the program outlives it.
  * Threads: runs where people's questions are answered: sync's loop, or the net loop without sync.
- * Limits: ADMIN_CONNECTIONS_MAX; the answer is made once a second at most, and kept for others. */
+ * Limits: ADMIN_CONNECTIONS_MAX; page_queue.h bounds the share of the loop's time. */
 #ifndef SHIM_APP_STATUS_ADMIN_H
 #define SHIM_APP_STATUS_ADMIN_H
 
@@ -18,7 +17,6 @@
 
 #define ADMIN_CONNECTIONS_MAX 32
 #define ADMIN_STREAMS_MAX 8 /* per HTTP/2 connection; each request holds a copy of the page */
-#define ADMIN_FRESH_MS 1000
 
 struct admin;
 struct program;

@@ -4,6 +4,7 @@
 #include "shim/base/limits.h"
 #include "shim/base/plain.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -69,6 +70,12 @@ void html_within(struct html *html, const char *before, const char *text, const 
 	html_raw(html, before);
 	html_text(html, text);
 	html_raw(html, after);
+}
+
+void html_url_part(struct html *html, const char *text)
+{
+	for (const unsigned char *at = (const unsigned char *)text; at && *at; at++)
+		html_format(html, isalnum(*at) || strchr("-._", *at) ? "%c" : "%%%02X", *at);
 }
 
 /* --- figures ---------------------------------------------------------------------------------- */
@@ -144,11 +151,17 @@ static size_t run(struct html *html, const json_t *values, size_t from, double m
 	html_raw(html, is_area ? "<path class=area d=\"" : "<path class=line d=\"");
 	if (is_area)
 		html_format(html, "M%zu %d", from, CHART_HEIGHT);
-	for (; json_is_number(json_array_get(values, at)); at++)
+	for (; json_is_number(json_array_get(values, at)); at++) {
+		/* Points within a level stretch add nothing, and most of a site's lag is level. */
+		if (at > from &&
+		    json_equal(json_array_get(values, at - 1), json_array_get(values, at)) &&
+		    json_equal(json_array_get(values, at), json_array_get(values, at + 1)))
+			continue;
 		html_format(html, "%s%zu %.4g", at == from && !is_area ? "M" : "L", at,
 			    CHART_HEIGHT - CHART_HEIGHT *
 						   json_number_value(json_array_get(values, at)) /
 						   most);
+	}
 	if (!is_area && at == from + 1)
 		html_format(html, "h.5"); /* one value is a dot */
 	if (is_area)

@@ -27,6 +27,9 @@ void html_prose(struct html *html, const char *text);
 /* Anybody's text between our own markup. */
 void html_within(struct html *html, const char *before, const char *text, const char *after);
 
+/* Percent-encodes any text for a path segment or a query value. */
+void html_url_part(struct html *html, const char *text);
+
 /* "1.5 GiB" */
 void html_bytes(struct html *html, int64_t bytes);
 /* "1,234,567" */

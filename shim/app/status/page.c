@@ -2,6 +2,7 @@
 #include "shim/app/status/page.h"
 
 #include "shim/app/status/page_parts.h"
+#include "shim/base/version.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,7 +26,7 @@ struct bytes page_script(void)
 
 /* --- what is wrong ---------------------------------------------------------------------------- */
 
-static void put_troubles(struct html *html, const json_t *troubles)
+void page_put_troubles(struct html *html, const json_t *troubles)
 {
 	json_t *trouble;
 	size_t i;
@@ -35,13 +36,18 @@ static void put_troubles(struct html *html, const json_t *troubles)
 	html_raw(html, "<ul class=troubles>");
 	json_array_foreach(troubles, i, trouble)
 	{
-		html_format(html, "<li class=%s><strong>", text_of(trouble, "severity"));
+		html_format(html, "<li class=%s><strong>", severity_name(severity_of(trouble)));
 		html_prose(html, text_of(trouble, "says"));
 		html_raw(html, "</strong><span>");
 		html_prose(html, text_of(trouble, "do"));
-		html_format(html, "</span><small>%s%s%s</small></li>", text_of(trouble, "severity"),
-			    text_of(trouble, "alert")[0] ? ", alert " : "",
-			    text_of(trouble, "alert"));
+		html_within(html, "</span><small>", text_of(trouble, "severity"), "");
+		if (text_of(trouble, "machine")[0])
+			html_within(html, ", machine ", text_of(trouble, "machine"), "");
+		if (text_of(trouble, "subject")[0])
+			html_within(html, ", ", text_of(trouble, "subject"), "");
+		if (text_of(trouble, "alert")[0])
+			html_within(html, ", alert ", text_of(trouble, "alert"), "");
+		html_raw(html, "</small></li>");
 	}
 	html_raw(html, "</ul>");
 }
@@ -49,17 +55,13 @@ static void put_troubles(struct html *html, const json_t *troubles)
 static void put_verdict(struct html *html, const json_t *status)
 {
 	const json_t *troubles = json_object_get(status, "troubles");
-	const json_t *site;
-	size_t bad = 0, warned = 0, i;
+	enum severity worst = severity_of(json_array_get(troubles, 0));
+	size_t bad = (size_t)number_of(status, "sites-critical");
+	size_t warned = (size_t)number_of(status, "sites-warning");
 
-	json_array_foreach(json_object_get(status, "sites"), i, site)
-	{
-		bad += page_site_rank(site) == 0;
-		warned += page_site_rank(site) == 1;
-	}
-	if (worst_rank(troubles) == 0)
+	if (worst == SEVERITY_CRITICAL)
 		html_raw(html, "<p class=\"verdict bad\">This server has a critical problem.</p>");
-	else if (worst_rank(troubles) == 1)
+	else if (worst == SEVERITY_WARNING)
 		html_format(html, "<p class=\"verdict %s\">This server needs attention.</p>",
 			    bad ? "bad" : "warn");
 	else if (bad + warned && strcmp(text_of(status, "role"), "hub") != 0)
@@ -71,9 +73,12 @@ static void put_verdict(struct html *html, const json_t *status)
 			"<p class=\"verdict %s\">This hub is healthy, but %zu %s attention.</p>",
 			bad ? "bad" : "warn", bad + warned,
 			bad + warned > 1 ? "sites need" : "site needs");
+	else if (worst == SEVERITY_UNKNOWN)
+		html_raw(html,
+			 "<p class=verdict>No problem is known, but a check has no result.</p>");
 	else
 		html_raw(html, "<p class=\"verdict good\">This server is healthy.</p>");
-	put_troubles(html, troubles);
+	page_put_troubles(html, troubles);
 }
 
 /* --- figures ---------------------------------------------------------------------------------- */
@@ -105,21 +110,19 @@ static void put_space_tile(struct html *html, const char *title, int64_t used, i
 	html_raw(html, "</dd></div>");
 }
 
-static void put_time_tile(struct html *html, const json_t *status, const char *name,
+static void put_time_tile(struct html *html, const json_t *time, const json_t *now,
 			  const char *title, const char *note)
 {
-	const json_t *time = json_object_get(status, name);
-
 	html_format(html, "<div><dt>%s</dt><dd>", title);
-	html_since(html, time, json_object_get(status, "now"));
+	html_since(html, time, now);
 	html_format(html, "<small>%s</small></dd></div>", time ? note : "&nbsp;");
 }
 
-static void put_tiles(struct html *html, const json_t *status)
+void page_put_tiles(struct html *html, const json_t *status, const json_t *now)
 {
 	int64_t disk = number_of(status, "disk-bytes");
 
-	html_raw(html, "<h2>Server</h2><dl class=tiles>");
+	html_raw(html, "<dl class=tiles>");
 	put_number_tile(html, status, "revision", "Revision", "latest write");
 	put_number_tile(html, status, "keys", "Keys", "objects stored");
 	put_space_tile(html, "Database", number_of(status, "database-bytes"),
@@ -131,12 +134,14 @@ static void put_tiles(struct html *html, const json_t *status)
 	html_raw(html, "<div><dt>Slowest commit</dt><dd>");
 	html_number(html, number_of(status, "slowest-commit-ms"));
 	html_raw(html, "&nbsp;ms<small>in the last minute</small></dd></div>");
-	put_time_tile(html, status, "started", "Uptime", "since the last start");
-	put_time_tile(html, status, "backup", "Last backup", "ago");
+	put_time_tile(html, json_object_get(status, "started"), now, "Uptime",
+		      "since the last start");
+	put_time_tile(html, json_object_get(status, "backup"), now, "Last backup", "ago");
 	if (json_object_get(status, "client-certificate-expires"))
-		put_time_tile(html, status, "client-certificate-expires", "Certificate",
+		put_time_tile(html, json_object_get(status, "client-certificate-expires"), now,
+			      "Certificate",
 			      strcmp(text_of(status, "client-certificate-expires"),
-				     text_of(status, "now")) < 0
+				     json_string_value(now)) < 0
 				      ? "since it expired"
 				      : "until it expires");
 	html_raw(html, "</dl>");
@@ -222,25 +227,29 @@ static void put_title(struct html *html, const json_t *status)
 	html_text(html, text_of(status, "machine"));
 }
 
-static void put_head(struct html *html, const json_t *status)
+void page_begin(struct html *html, const json_t *status, page_title_fn *title)
 {
 	html_raw(html, "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport"
 		       " content=\"width=device-width,initial-scale=1\"><title>kedge: ");
-	put_title(html, status);
+	title(html, status);
 	html_raw(html, "</title><link rel=icon href=\"data:,\"><style>");
 	if (!buffer_append(&html->buffer, page_style()))
 		html->has_failed = true;
 	html_raw(html, "</style><header><h1>kedge <span>");
-	put_title(html, status);
+	title(html, status);
 	html_raw(html, "</span></h1><label hidden><input type=checkbox checked> refresh every"
 		       " 10&nbsp;s</label></header>");
+	html_raw(html, "<main><p id=stale class=\"verdict bad\" role=alert hidden></p>");
 }
 
-static void put_foot(struct html *html, const json_t *status)
+void page_end(struct html *html, const json_t *status, const char *json_name)
 {
-	html_format(html, "<footer>kedge %s, as of %s. This page is read-only.",
-		    text_of(status, "version"), text_of(status, "now"));
-	html_raw(html, " <a href=\"status.json\">View as JSON</a>.</footer></main><script>");
+	html_format(html, "<footer>kedge %s, as of %s. This page is read-only.", KEDGE_VERSION,
+		    text_of(status, "now"));
+	html_within(html, " <a href=\"", json_name, ".json");
+	if (text_of(status, "sites-filter")[0] || number_of(status, "sites-offset"))
+		page_put_query(html, status, number_of(status, "sites-offset"));
+	html_raw(html, "\">View as JSON</a>.</footer></main><script>");
 	if (!buffer_append(&html->buffer, page_script()))
 		html->has_failed = true;
 	html_raw(html, "</script></html>\n");
@@ -250,17 +259,16 @@ bool page_write(const json_t *status, struct buffer *out)
 {
 	struct html html = {.buffer = *out};
 
-	put_head(&html, status);
-	html_raw(&html, "<main><p id=stale class=\"verdict bad\" role=alert hidden>The server does"
-			" not respond. This page is out of date.</p>");
+	page_begin(&html, status, put_title);
 	put_verdict(&html, status);
 	page_put_pair(&html, status);
-	put_tiles(&html, status);
+	html_raw(&html, "<h2>Server</h2>");
+	page_put_tiles(&html, status, json_object_get(status, "now"));
 	page_put_sites(&html, status);
 	page_put_conflicts(&html, status);
 	put_charts(&html, status);
 	put_slowest(&html, status);
-	put_foot(&html, status);
+	page_end(&html, status, "status");
 	*out = html.buffer;
 	return !html.has_failed;
 }

@@ -12,6 +12,8 @@
 #include <jansson.h>
 
 bool page_write(const json_t *status, struct buffer *out);
+/* The page of one site, from the result of status_site_put(). */
+bool page_write_site(const json_t *site, struct buffer *out);
 
 /* As they stand between their tags, for the hashes of the Content-Security-Policy. */
 struct bytes page_style(void);

@@ -21,22 +21,34 @@ static inline int64_t number_of(const json_t *object, const char *name)
 	return json_integer_value(json_object_get(object, name));
 }
 
-static inline int trouble_rank(const json_t *trouble)
+/* SEVERITY_NONE for NULL. */
+static inline enum severity severity_of(const json_t *problem)
 {
-	enum severity severity = severity_named(text_of(trouble, "severity"));
-
-	return severity_needs_operator(severity) ? (int)severity : 2;
+	return severity_named(json_string_value(json_object_get(problem, "severity")));
 }
 
-/* The trouble_rank() of the worst problem in a sorted list; 2 if the list is empty. */
-static inline int worst_rank(const json_t *troubles)
+static inline bool has_status(const json_t *site, const char *status)
 {
-	return trouble_rank(json_array_get(troubles, 0));
+	return !strcmp(text_of(site, "status"), status);
 }
 
-/* 0 or 1 for a site that needs attention, as in worst_rank(); otherwise 2. */
-int page_site_rank(const json_t *site);
+/* page.c.  A page is what stands between page_begin() and page_end(). */
+typedef void page_title_fn(struct html *html, const json_t *status);
+void page_begin(struct html *html, const json_t *status, page_title_fn *title);
+void page_end(struct html *html, const json_t *status, const char *json_name);
+void page_put_troubles(struct html *html, const json_t *troubles);
+void page_put_tiles(struct html *html, const json_t *status, const json_t *now);
+
+/* page_site.c.  The list shows these parts of a site too.  Labels link to the list at `root`. */
+void page_put_state(struct html *html, const json_t *site, const json_t *now);
+void page_put_lag(struct html *html, const json_t *site);
+void page_put_labels(struct html *html, const json_t *site, const char *root, size_t count_max);
+void page_put_labels_problem(struct html *html, const json_t *status);
+
+void page_put_words(struct html *html, const json_t *words); /* with commas between them */
 void page_put_pair(struct html *html, const json_t *status);
+/* The query of a link to the list, with the current filter. */
+void page_put_query(struct html *html, const json_t *status, int64_t offset);
 void page_put_sites(struct html *html, const json_t *status);
 void page_put_conflicts(struct html *html, const json_t *status);
 

@@ -2,7 +2,6 @@
 #include "shim/app/status/status.h"
 
 #include "shim/app/status/server_problems.h"
-#include "shim/app/status/status_sites.h"
 #include "shim/base/clock.h"
 #include "shim/base/version.h"
 #include "sync/service/status.h"
@@ -150,6 +149,5 @@ void status_page_put(struct program *program, struct out *out)
 		return;
 	}
 	status_put_role(program->sync, out);
-	status_sites_put(program, out);
 	status_put_conflicts(program->sync, out, STATUS_CONFLICTS_MAX);
 }

@@ -15,16 +15,18 @@ NAMELESS = """[...document.querySelectorAll('svg:not([aria-label]), table:not(:h
 	.map((one) => one.outerHTML.slice(0, 80))"""
 # The page asks for itself each 10 s: its clock is turned forward.
 RENEWS = """(async () => {
-	const before = document.querySelector('main');
+	const before = document.querySelector('footer');
 	await new Promise((done) => setTimeout(done, 11000));
-	return document.querySelector('main') !== before;
+	return document.querySelector('footer') !== before;
 })()"""
-# The rows that match "discon", right after typing and after the page has reloaded itself.
+# The rows that match "discon", after typing and after the page has reloaded itself.
 FILTERED = """(async () => {
 	const input = document.getElementById('filter');
 	const shown = () => [...document.querySelectorAll('#sites tbody tr')].filter((row) => row.offsetHeight).length;
 	input.value = 'DISCON';
 	input.dispatchEvent(new Event('input', {bubbles: true}));
+	for (let tries = 0; shown() >= 10 && tries < 400; tries++)
+		await new Promise((done) => setTimeout(done, 100));
 	const typed = shown();
 	await reload();
 	return [typed, shown(), document.getElementById('filter').value];

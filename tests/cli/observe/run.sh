@@ -145,7 +145,7 @@ check "a disconnected site keeps its released state" soon is "$hub_page" \
 curl -s -m 10 "$hub_page/" | sed 's/<tr>/\n/g' | grep '^<th scope=row>' >"$work/rows"
 check "it comes first on the page" says '>zurich<' head -n 1 "$work/rows"
 check "it shows no lag, while a connected site does" \
-	[ "$(grep revisions "$work/rows" | cut -d '>' -f 2)" = 'berlin<td' ]
+	[ "$(grep revisions "$work/rows" | cut -d '>' -f 3)" = 'berlin</a' ]
 
 # --- in a browser -----------------------------------------------------------------------------------------------
 if python3 -c 'import sys; sys.path.insert(0, sys.argv[1]); import browser; sys.exit(not browser.program())' "$root/tests/cli/observe"; then
