@@ -13,8 +13,6 @@
 #define FNV_OFFSET UINT64_C(0xcbf29ce484222325)
 #define FNV_PRIME UINT64_C(0x100000001b3)
 
-static const char *const severities[] = {"critical", "warning", "unknown", "info", NULL};
-
 const char *machine_report_text(const json_t *object, const char *name)
 {
 	const char *text = json_string_value(json_object_get(object, name));
@@ -46,12 +44,11 @@ static json_t *clean_text(const json_t *object, const char *name, size_t bytes_m
 }
 
 /* A later version may have more severities. */
-static const char *severity_of(const json_t *finding)
+static enum severity severity_of(const json_t *finding)
 {
-	for (const char *const *severity = severities; *severity; severity++)
-		if (!strcmp(*severity, machine_report_text(finding, "severity")))
-			return *severity;
-	return "unknown";
+	enum severity severity = severity_named(machine_report_text(finding, "severity"));
+
+	return severity == SEVERITY_NONE ? SEVERITY_UNKNOWN : severity;
 }
 
 static json_t *clean_finding(const json_t *finding)
@@ -60,23 +57,24 @@ static json_t *clean_finding(const json_t *finding)
 	bool is_from_server = !strcmp(machine_report_text(finding, "source"), "server");
 
 	if (!is_word(alert, LETTERS, PROBLEM_NAME_BYTES - 1))
-		alert = "KedgeMachineCheck";
-	return json_pack("{ss ss so ss so so}", "alert", alert, "severity", severity_of(finding),
-			 "subject", clean_text(finding, "subject", MACHINE_REPORT_NAME_BYTES_MAX),
-			 "source", is_from_server ? "server" : "machine", "says",
+		alert = problem_kinds[PROBLEM_MACHINE_CHECK].name;
+	return json_pack("{ss ss so ss so so}", "alert", alert, "severity",
+			 severity_name(severity_of(finding)), "subject",
+			 clean_text(finding, "subject", MACHINE_REPORT_NAME_BYTES_MAX), "source",
+			 is_from_server ? "server" : "machine", "says",
 			 clean_text(finding, "says", MACHINE_REPORT_TEXT_BYTES_MAX), "do",
 			 clean_text(finding, "do", MACHINE_REPORT_TEXT_BYTES_MAX));
 }
 
 /* Sets *room to 0 at the first finding that does not fit. */
-static bool add_findings(json_t *kept, const json_t *findings, const char *severity, size_t *room)
+static bool add_findings(json_t *kept, const json_t *findings, enum severity severity, size_t *room)
 {
 	for (size_t i = 0; *room && i < json_array_size(findings); i++) {
 		const json_t *finding = json_array_get(findings, i);
 		json_t *clean;
 		size_t size;
 
-		if (strcmp(severity_of(finding), severity) != 0)
+		if (severity_of(finding) != severity)
 			continue;
 		clean = json_is_object(finding) ? clean_finding(finding) : NULL;
 		if (!clean)
@@ -103,8 +101,8 @@ static bool copy_findings(json_t *clean, const json_t *report)
 
 	if (!json_is_array(findings) || omitted < 0 || omitted > OMITTED_MAX)
 		return false;
-	for (const char *const *severity = severities; *severity; severity++)
-		if (!add_findings(kept, findings, *severity, &room))
+	for (enum severity severity = SEVERITY_CRITICAL; severity < SEVERITY_NONE; severity++)
+		if (!add_findings(kept, findings, severity, &room))
 			return false;
 	omitted += (json_int_t)(json_array_size(findings) - json_array_size(kept));
 	if (omitted > OMITTED_MAX)
@@ -207,7 +205,7 @@ uint64_t machine_report_digest(const json_t *report)
 	return digest ? digest : 1;
 }
 
-uint64_t machine_report_findings_mask(const json_t *report, const char *severity)
+uint64_t machine_report_findings_mask(const json_t *report, enum severity severity)
 {
 	const json_t *findings = json_object_get(report, "findings");
 	uint64_t mask = 0;
@@ -215,7 +213,7 @@ uint64_t machine_report_findings_mask(const json_t *report, const char *severity
 	for (size_t i = 0; i < json_array_size(findings); i++) {
 		const json_t *finding = json_array_get(findings, i);
 
-		if (!strcmp(severity_of(finding), severity))
+		if (severity_of(finding) == severity)
 			mask |= UINT64_C(1) << (finding_identity(finding) >> 58);
 	}
 	return mask;

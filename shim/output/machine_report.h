@@ -18,6 +18,7 @@
 #define SHIM_OUTPUT_MACHINE_REPORT_H
 
 #include "shim/base/bytes.h"
+#include "shim/base/problem_table.h"
 
 #include <jansson.h>
 
@@ -37,7 +38,7 @@ json_t *machine_report_clean(const json_t *report);
 uint64_t machine_report_digest(const json_t *report);
 
 /* Returns a set with one hashed bit for each finding of this severity, so 0 if there is none. */
-uint64_t machine_report_findings_mask(const json_t *report, const char *severity);
+uint64_t machine_report_findings_mask(const json_t *report, enum severity severity);
 
 /* Returns a text member of a report or a finding, or "" if there is none. */
 const char *machine_report_text(const json_t *object, const char *name);

@@ -247,8 +247,8 @@ static enum err send_if_due(struct report_sender *sender, json_t *report)
 	const struct report_occasion occasion = {
 		.now_s = recorded_findings_now_s(),
 		.digest = machine_report_digest(report) + (uint64_t)sender->places,
-		.critical = machine_report_findings_mask(report, "critical"),
-		.warnings = machine_report_findings_mask(report, "warning"),
+		.critical = machine_report_findings_mask(report, SEVERITY_CRITICAL),
+		.warnings = machine_report_findings_mask(report, SEVERITY_WARNING),
 		.is_metered = json_is_true(json_object_get(sender->recorded, "metered")),
 		.is_waiting = json_object_get(report, "waiting") != NULL};
 	enum report_outcome outcome;
