@@ -36,6 +36,7 @@ part pair_hub_promotion tests/pair/hub_promotion.py build/kedge
 part pair_identity tests/pair/identity.py build/kedge --long
 part health tests/faults/unattended/health.py build/kedge --long
 # shellcheck disable=SC2016
+part machine_reports bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests/sync/hub/machine_reports.py build/kedge'
 part site_recovery bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub/recovery.py build/kedge --long'
 part health_certificates tests/faults/unattended/certificates.py build/kedge --long
 part pair_repair bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/faults/unattended/repair.py build/kedge --long'

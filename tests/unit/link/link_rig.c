@@ -311,6 +311,13 @@ static void on_enrol(void *context, struct bytes request, struct link_reply *rep
 		link_reply_send(reply, LINK_ACCEPTED, bytes_of_string(answer));
 }
 
+static void on_report(void *context, const struct link_peer *peer, struct bytes request,
+		      struct link_reply *reply)
+{
+	((struct site *)context)->peer = *peer;
+	on_enrol(context, request, reply);
+}
+
 void site_init(struct site *site, struct rig *rig, struct link_credentials credentials)
 {
 	memset(site, 0, sizeof(*site));
@@ -327,7 +334,8 @@ void site_init(struct site *site, struct rig *rig, struct link_credentials crede
 			   .message = on_message,
 			   .down = on_down,
 			   .state = on_state,
-			   .enrol = on_enrol},
+			   .enrol = on_enrol,
+			   .report = on_report},
 	};
 }
 

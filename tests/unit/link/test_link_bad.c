@@ -21,6 +21,7 @@
 #define SOON_MS 60000
 #define EXCHANGE "/kedge.sync.Link/Exchange"
 #define ENROL "/kedge.sync.Link/Enrol"
+#define REPORT "/kedge.sync.Link/Report"
 
 /* --- a client --------------------------------------------------------------------------------- */
 
@@ -338,12 +339,11 @@ static void test_nothing_below_tls13_is_spoken(void **state)
 
 /* --- enrolment -------------------------------------------------------------------------------- */
 
-static void ask(struct caller *caller, struct hub *hub, const void *request, size_t size)
+static void send_request(struct caller *caller, const void *request, size_t size)
 {
 	grpc_op op = {.op = GRPC_OP_SEND_INITIAL_METADATA};
 	grpc_op initial = {.op = GRPC_OP_RECV_INITIAL_METADATA};
 
-	caller_init(caller, site_port(&hub->site), ENROL, &hub->guest, false);
 	start(caller, &op, 1, &op);
 	finish(caller, &op);
 	initial.data.recv_initial_metadata.recv_initial_metadata = &caller->initial;
@@ -351,6 +351,12 @@ static void ask(struct caller *caller, struct hub *hub, const void *request, siz
 	caller->awaits_initial = true;
 	caller_sends(caller, request, size);
 	caller_half_closes(caller);
+}
+
+static void ask(struct caller *caller, struct hub *hub, const void *request, size_t size)
+{
+	caller_init(caller, site_port(&hub->site), ENROL, &hub->guest, false);
+	send_request(caller, request, size);
 }
 
 static void assert_answer(struct caller *caller, const char *text)
@@ -454,6 +460,60 @@ static void test_newcomers_have_a_bound_and_are_answered_late(void **state)
 	for (int i = 0; i < SITE_OWES; i++) {
 		assert_int_equal(caller_hears(&callers[i]), GRPC_STATUS_OK);
 		assert_answer(&callers[i], "late");
+		caller_fini(&callers[i]);
+	}
+	hub_fini(&hub);
+}
+
+static grpc_status_code report(struct hub *hub, bool with_certificate)
+{
+	grpc_status_code status;
+	struct caller caller;
+
+	caller_init(&caller, site_port(&hub->site), REPORT, &hub->guest, with_certificate);
+	send_request(&caller, "x", 1);
+	status = caller_hears(&caller);
+	caller_fini(&caller);
+	return status;
+}
+
+static void test_a_report_needs_a_certificate_and_is_no_link(void **state)
+{
+	struct hub hub;
+
+	(void)state;
+	hub_init(&hub);
+	assert_int_equal(report(&hub, false), GRPC_STATUS_UNAUTHENTICATED);
+	assert_int_equal(report(&hub, true), GRPC_STATUS_OK);
+	assert_int_equal(hub.site.admits + hub.site.ups, 0);
+	assert_int_equal(links_counters(hub.site.links)->enrols, 0);
+	hub_fini(&hub);
+}
+
+static bool is_half_full(void *context)
+{
+	struct site *site = context;
+
+	site->keeps_owing = site->enrols < SITE_OWES / 2;
+	return !site->keeps_owing;
+}
+
+static void test_reports_leave_room_for_joins(void **state)
+{
+	static const uint8_t long_request[LINK_ENROLS_BYTES_MAX / SITE_OWES];
+	struct caller callers[SITE_OWES / 2];
+	struct hub hub;
+
+	(void)state;
+	hub_init(&hub);
+	hub.site.keeps_owing = true;
+	for (int i = 0; i < SITE_OWES / 2; i++)
+		ask(&callers[i], &hub, long_request, sizeof(long_request));
+	rig_wait(&hub.rig, is_half_full, &hub.site, SOON_MS);
+	assert_int_equal(report(&hub, true), GRPC_STATUS_RESOURCE_EXHAUSTED);
+	rig_call(&hub.rig, answer_owed, &hub.site);
+	for (int i = 0; i < SITE_OWES / 2; i++) {
+		assert_int_equal(caller_hears(&callers[i]), GRPC_STATUS_OK);
 		caller_fini(&callers[i]);
 	}
 	hub_fini(&hub);
@@ -685,6 +745,8 @@ int main(void)
 		cmocka_unit_test(test_a_newcomer_hears_why_not),
 		cmocka_unit_test(test_a_request_that_is_too_long_is_refused),
 		cmocka_unit_test(test_newcomers_have_a_bound_and_are_answered_late),
+		cmocka_unit_test(test_a_report_needs_a_certificate_and_is_no_link),
+		cmocka_unit_test(test_reports_leave_room_for_joins),
 		cmocka_unit_test(test_stopping_answers_newcomers),
 		cmocka_unit_test(test_idle_strangers_do_not_keep_a_site_out),
 		cmocka_unit_test(test_a_header_without_end_is_not_kept),
