@@ -7,6 +7,7 @@
 
 # Names that appear only in text output, or only in the reports that hubs exchange.
 not-in-output:
+  shim/app/doctor/report_send.c: [alert, do, findings, places, repeat-s, says, severity, subject]
   shim/app/pair/paired_report.c: [other-member]
   shim/app/serve/status_report.c: [more-problems]
   sync/hub/etcd/hub_peers.c: [rules, shares-pauses]
@@ -308,6 +309,31 @@ outputs:
         where: The origin of the option concerned, such as a line of the configuration file
         text, mend: >-
           The result, and the remedy (text: `fix`)
+
+  kedge doctor --site:
+    sources: [shim/app/serve/site_findings.c]
+    tables:
+      doctor-site:
+        site: The name of the site
+        joined, connected: Whether the site has used its token, and whether it has a sync connection to any hub
+        complete: False if the hub cannot read its etcd, so that reports may be missing or old
+        problems: The current [problems](#problems) of the site
+        machines: The latest report of each machine, with the following fields
+        machine, machine-id, version: The machine's name, its identifier and its release of kedge
+        received, age-seconds: When the report arrived, by the hub's clock
+        superseded: True if another machine has taken this machine's place
+        current: False if the report is superseded or outdated. It then raises no problem.
+        findings: A list with the fields of [problems](#problems), the most severe first
+        omitted: The number of findings that did not fit, if there are any
+
+  kedge doctor --send:
+    sources: [shim/app/doctor/report_send.c]
+    tables:
+      doctor-send:
+        result: >-
+          After a call: `sent`, `unreachable`, `refused`, `revoked`, or `unsupported` by a hub up to 0.5.0. Without a
+          call: `unchanged`, `postponed` by a back-off or the rate limit, or `no-hub`.
+        because: Why the call failed
 
   kedge setup:
     sources: [shim/app/setup/setup.c]
