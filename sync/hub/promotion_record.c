@@ -102,7 +102,7 @@ static const json_t *expire(const struct promotion_edit *edit)
 static bool is_running(const json_t *report, int64_t now_ms)
 {
 	bool has_fault = json_object_get(report, "waiting") ||
-			 machine_report_findings_mask(report, "critical");
+			 machine_report_findings_mask(report, SEVERITY_CRITICAL);
 
 	return llabs(now_ms - number(report, "received-ms")) <
 	       (has_fault ? RUNNING_WITH_FAULT_MS : RUNNING_MS);
