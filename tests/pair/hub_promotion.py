@@ -16,7 +16,7 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from checks import eventually, require
+from checks import eventually, happens, require
 from machines import (KEDGE, PREFIX, TWIN, Ledger, Machine, Member, in_namespaces, old_program, run_all, single,
                       start_hub, status)
 
@@ -32,13 +32,13 @@ def allow(site, virtual_ip="none"):
 def create(site, hub=None):
     hub = hub or start_hub(site)
     a, b = site.create(hub=hub)
-    eventually("b has the site's identity", lambda: "off" not in status(b).get("sync", "off"))
+    eventually("b has the site's identity", lambda: (found := status(b)) and "sync" not in found)
     site.lead(a)
     return hub, a, b
 
 
 def waiting(member):
-    eventually("the member asks for a promotion", lambda: "waiting" in member.status())
+    require("the member asks for a promotion", happens(lambda: "waiting" in member.status(), pause_s=1))
     return member.status()["waiting"]
 
 
