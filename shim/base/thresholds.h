@@ -28,7 +28,7 @@
 #define THRESHOLD_CRASHES 5 /* a few power cuts or failover drills in a row are no loop */
 #define THRESHOLD_STABLE_RUN_S 600 /* a run of this length ends a crash loop */
 
-/* Rounds down.  Returns 0 if `whole` is 0.  The result is capped, because a site sends any figure. */
+/* Rounds down.  Returns 0 if `whole` is 0.  It is capped, because a site can send any figure. */
 static inline int percent_of(int64_t part, int64_t whole)
 {
 	double percent = whole > 0 ? 100.0 * (double)part / (double)whole : 0;

@@ -52,7 +52,8 @@ void problems_add(struct problems *problems, const struct problem *problem);
 /* These two format the cause. */
 void problems_report(struct problems *problems, struct problem problem, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-#define problems_raise(problems, id, ...) problems_report(problems, problem_of(id, NULL), __VA_ARGS__)
+#define problems_raise(problems, id, ...) \
+	problems_report(problems, problem_of(id, NULL), __VA_ARGS__)
 
 /* Whether the collection has a problem of this name that is at least so severe. */
 bool problems_have(const struct problems *problems, const char *name, enum severity severity);

@@ -30,7 +30,8 @@
 #define INVITATION_BYTES_MAX 8192
 
 /* The two parts of the message for ERR_DAMAGED.  The cause follows the path of the file. */
-#define PAIR_STATE_LOST_CAUSE "is missing or corrupt, so this member does not know whether it may lead"
+#define PAIR_STATE_LOST_CAUSE \
+	"is missing or corrupt, so this member does not know whether it may lead"
 #define PAIR_STATE_LOST_REMEDY \
 	"If the other member has the data, run `kedge pair leave` here, which renames the " \
 	"database to kedge.db.left-N, and join again with a token from `kedge pair " \

@@ -208,7 +208,7 @@ static const char *check_disk(const struct http_endpoints *endpoints)
 	return endpoints->is_stalled(endpoints->context) ? "a commit is stalled on the disk" : NULL;
 }
 
-/* A later outage passes, because it affects all hubs, and sites should learn why they are refused. */
+/* A later outage passes, because it would take all hubs out of their load balancer at once. */
 static const char *check_hub_etcd(const struct http_endpoints *endpoints)
 {
 	return endpoints->awaits_etcd(endpoints->context) ? "this hub has not reached its etcd yet"

@@ -238,8 +238,10 @@ static void write_reported(struct sync_hub *hub, const struct fleet_site *last, 
 
 		if (reported->is_valid && reported->card.state != CARD_UNKNOWN)
 			site_problems_fill_card(fleet, &fleet->sites[i], &reported->card);
-		if (!reported->is_valid || !is_due(&reported->record, &reported->card, now_ms) ||
-		    daemon_find_site(hub->daemon, name) || !ownership_has(hub->etcd, name))
+		if (!reported->is_valid || !is_due(&reported->record, &reported->card, now_ms))
+			continue;
+		if (!reported->is_own_failure &&
+		    (daemon_find_site(hub->daemon, name) || !ownership_has(hub->etcd, name)))
 			continue;
 		reported->record.tried_ms = now_ms;
 		hub->cards.card = reported->card;
@@ -272,7 +274,7 @@ static void write_next(struct sync_hub *hub)
 			return;
 	}
 	cards->is_amid = false;
-	if (hub->etcd->membership && !write_removed(hub))
+	if (!write_removed(hub))
 		write_reported(hub, NULL, now_ms);
 }
 

@@ -128,6 +128,15 @@ static struct fleet_site *site_of_engine(struct fleet *fleet, const char *name)
 	return name[0] ? fleet_find(fleet, name) : &fleet->shared;
 }
 
+/* No engine provides the figures for the Site object, which would keep its last state. */
+static void note_failed_start(const struct fleet *fleet, struct fleet_site *site)
+{
+	site->is_engine_dead = true;
+	site->is_elsewhere = false;
+	if (fleet->daemon->hub && site->enrolled.profile == PROFILE_TWIN)
+		reported_card_make_failed(&site->reported, &site->enrolled);
+}
+
 const struct fleet_site *fleet_refresh(struct fleet *fleet, const struct daemon_site *served)
 {
 	const struct sync_site *engine = served->site;
@@ -144,7 +153,10 @@ const struct fleet_site *fleet_refresh(struct fleet *fleet, const struct daemon_
 		site->oversized = engine->counters.conflicts.oversized;
 		site->unreplicated = engine_unreplicated_count(engine->engine);
 		site->has_duplicate = site->has_duplicate_elsewhere = false;
-		site->reported = (struct reported_card){.is_valid = false};
+		if (site->is_engine_dead && !engine_is_ready(engine->engine))
+			note_failed_start(fleet, site);
+		else
+			site->reported = (struct reported_card){.is_valid = false};
 	}
 	copied = boxes_has_other(&engine->boxes) ? fleet_find(fleet, engine->boxes.name) : NULL;
 	if (copied)
@@ -160,8 +172,8 @@ static void look_at_missing(struct fleet *fleet, const struct missing_site *miss
 {
 	struct fleet_site *site = site_of_engine(fleet, missing->enrolled.name);
 
-	if (site)
-		site->is_engine_dead = true;
+	if (site && !site->is_linked_elsewhere)
+		note_failed_start(fleet, site);
 }
 
 /* The ring goes on by the monotonic clock, so that a clock that is set makes no gap. */

@@ -21,9 +21,10 @@ static const struct {
 	const char *verb;
 } meanings[CARD_STATES] = {
 	[CARD_INVITED] = {"The site has a token and has not joined yet", NULL},
-	[CARD_AWAY] = {"The site is disconnected from its hub. It keeps running and reconnects "
-		       "automatically",
-		       NULL},
+	[CARD_AWAY] =
+		{"The site is disconnected from its hub. While its server runs, it reconnects "
+		 "automatically",
+		 NULL},
 	[CARD_PAUSED] = {"An operator paused sync with this site", "resume"},
 	[CARD_CATCHING_UP] = {"The site is connected, and changes are still being replicated",
 			      NULL},

@@ -2,8 +2,8 @@
 /* server_problems.h - collects the problems of this server and its machine.
  *
  * `kedge status`, `kedge doctor`, the status page, the metric kedge_problem and the report to the
- * hub all show this collection.  The last two must not wait for the disk, so they use summaries that
- * are a few seconds old.  sync/hub/site_problems.h collects the problems of a hub's sites. */
+ * hub all show this collection.  The last two must not wait for the disk, so they use summaries
+ * that are a few seconds old.  sync/hub/site_problems.h collects the problems of a hub's sites. */
 #ifndef SHIM_APP_STATUS_SERVER_PROBLEMS_H
 #define SHIM_APP_STATUS_SERVER_PROBLEMS_H
 

@@ -46,6 +46,7 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 	const char *namespaces = json_string_value(json_object_get(row, "namespaces"));
 
 	reported->is_valid = true;
+	reported->is_own_failure = false;
 	*card = (struct site_card){.profile = "twin", .state = CARD_UNKNOWN};
 	/* Without a report of the list that is in effect, the configured one is the best guess. */
 	snprintf(reported->namespaces, sizeof(reported->namespaces), "%s",
@@ -64,4 +65,11 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 	card->held = object_json_integer(row, "held");
 	card->held_at_site = object_json_integer(row, "held-at-site");
 	card->is_partial = json_object_get(row, "partial-twin");
+}
+
+void reported_card_make_failed(struct reported_card *reported, const struct enrol_site *enrolled)
+{
+	reported_card_make(reported, enrolled, NULL, false, false);
+	reported->card.state = CARD_FAILED;
+	reported->is_own_failure = true;
 }

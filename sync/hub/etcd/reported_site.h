@@ -11,6 +11,7 @@
 
 struct reported_card {
 	bool is_valid;
+	bool is_own_failure;   /* this hub should serve the site, but its engine does not start */
 	struct site_card card; /* without its name and its namespaces */
 	char namespaces[COVER_BYTES_MAX + 1];
 	struct card_record record;
@@ -19,5 +20,6 @@ struct reported_card {
 /* row: NULL if no hub reports the site.  is_known: the row, or its absence, is current. */
 void reported_card_make(struct reported_card *reported, const struct enrol_site *enrolled,
 			const json_t *row, bool is_known, bool is_paused);
+void reported_card_make_failed(struct reported_card *reported, const struct enrol_site *enrolled);
 
 #endif
