@@ -38,6 +38,7 @@ part health tests/faults/unattended/health.py build/kedge --long
 # shellcheck disable=SC2016
 part machine_reports bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests/sync/hub/machine_reports.py build/kedge'
 part site_recovery bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub/recovery.py build/kedge --long'
+part problem_views tests/faults/unattended/views.py build/kedge --long
 part health_certificates tests/faults/unattended/certificates.py build/kedge --long
 part pair_repair bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/faults/unattended/repair.py build/kedge --long'
 part year tests/faults/unattended/year.py build/kedge "${YEAR_DAYS:-365}"

@@ -42,6 +42,8 @@ part pair_leases tests/pair/deferred_leases.py build/kedge
 part pair_identity tests/pair/identity.py build/kedge
 part pair_repair tests/faults/unattended/repair.py build/kedge
 part corruption tests/faults/corruption/run.py build/kedge --only 4 5 12 26 45 80 100531
+part problem_views tests/faults/unattended/views.py build/kedge
+part problem_alerts tests/cli/observe/alerts.py
 part health_certificates tests/faults/unattended/certificates.py build/kedge
 part pair_cluster tests/pair/cluster.sh
 part pair_conditions tests/pair/conditions.sh

@@ -85,14 +85,15 @@ groups:
           summary: "the data of site {{ $labels.site }} is corrupt"
           description: "The site has found corruption in its database. Its twin on the hub has a copy of the replicated objects."
           runbook_url: "docs/alerts.md#kedgedatadamaged"
-      # The problems that are left out have alerts of their own in this file.
+      # The problems that are left out have alerts of their own. On k3s, only the checks of the machine can read the
+      # certificates of the control plane, so the site reports no date for them.
       - alert: KedgeSiteNeedsOperator
-        expr: kedge_site_problem{problem!~"Kedge(DatabaseFull|DatabaseAlmostFull|DiskAlmostFull|DiskSlow|CertificateExpires|ControlPlaneCertificateExpires)"} == 1
+        expr: kedge_site_problem{problem!~"Kedge(DatabaseFull|DatabaseAlmostFull|DiskAlmostFull|DiskSlow|CertificateExpires|SiteAway|SiteNotRenewed|SiteHoldsChanges|LagGrowing|BreakerOpen|SyncStalled|SitesDiffer|ObjectTooLargeForEtcd)"} == 1 unless (kedge_site_problem{problem="KedgeControlPlaneCertificateExpires"} and on (job, instance, site) kedge_site_control_plane_certificate_expiry_timestamp_seconds > 0)
         for: 15m
-        labels: {severity: "{{ $labels.severity }}"}
+        labels: {severity: '{{ if eq $labels.severity "critical" }}critical{{ else }}warning{{ end }}'}
         annotations:
           summary: "site {{ $labels.site }} reports the problem {{ $labels.problem }}"
-          description: "Follow the runbook of {{ $labels.problem }} at the site."
+          description: "Run `kedge doctor --site {{ $labels.site }}` at the hub, and follow the runbook of {{ $labels.problem }}."
           runbook_url: "docs/alerts.md#kedgesiteneedsoperator"
       - alert: KedgeSiteDiskSlow
         expr: min_over_time(kedge_site_slowest_commit_milliseconds[10m]) > 1024
@@ -159,7 +160,7 @@ groups:
           description: "Sites that were removed after the snapshot may be admitted again. Check `kedge site list`, repeat those removals, then run `kedge site confirm-restore`."
           runbook_url: "docs/alerts.md#kedgehubetcdrestored"
       - alert: KedgeHubEtcdAlmostFull
-        expr: max by (job) (kedge_hub_etcd_database_bytes / (kedge_hub_etcd_quota_bytes > 0)) > 0.8
+        expr: max by (job) (kedge_hub_etcd_database_bytes / (kedge_hub_etcd_quota_bytes > 0)) > 0.80
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -186,3 +186,22 @@ tests:
         exp_samples:
           - {labels: '{alertname="KedgeFleetControllerDown",job="hangs"}', value: 1}
           - {labels: '{alertname="KedgeFleetControllerDown",job="gone"}', value: 1}
+
+  - name: problems without a rule of their own
+    interval: 1m
+    input_series:
+      - {series: 'kedge_site_problem{job="kedge",site="a",problem="KedgeKubernetesDown",severity="critical"}', values: '1x60'}
+      - {series: 'kedge_site_problem{job="kedge",site="b",problem="KedgeChecksStale",severity="unknown"}', values: '1x60'}
+      - {series: 'kedge_site_problem{job="kedge",site="k3s",problem="KedgeControlPlaneCertificateExpires",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_site_problem{job="kedge",site="kubeadm",problem="KedgeControlPlaneCertificateExpires",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_site_problem{job="kedge",site="c",problem="KedgeSiteAway",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_site_problem{job="kedge",site="d",problem="KedgeRestarting",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_site_control_plane_certificate_expiry_timestamp_seconds{job="kedge",site="kubeadm"}', values: '9000x60'}
+    promql_expr_test:
+      - expr: 'count by (alertname, site, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="KedgeSiteNeedsOperator",site="a",severity="critical"}', value: 1}
+          - {labels: '{alertname="KedgeSiteNeedsOperator",site="b",severity="warning"}', value: 1}
+          - {labels: '{alertname="KedgeSiteNeedsOperator",site="k3s",severity="warning"}', value: 1}
+          - {labels: '{alertname="KedgeSiteNeedsOperator",site="d",severity="warning"}', value: 1}

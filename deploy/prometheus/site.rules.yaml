@@ -26,12 +26,21 @@ groups:
           description: "Prometheus has been unable to scrape kedge for 3 minutes. If kedge is down, the API server that uses it cannot read or write."
           runbook_url: "docs/alerts.md#kedgedown"
       - alert: KedgeRestarting
-        expr: changes(process_start_time_seconds{job=~".*kedge.*"}[30m]) > 2
+        expr: changes(process_start_time_seconds{job=~".*kedge.*"}[30m]) > 2 or on (job, instance) max without (problem, severity) (kedge_problem{problem="KedgeRestarting"})
         labels: {severity: warning}
         annotations:
           summary: "kedge on {{ $labels.instance }} is restarting repeatedly"
-          description: "kedge started {{ $value }} times in 30 minutes. Check its exit status and the last lines of its log."
+          description: "kedge has started several times in a short period. Check its exit status and the last lines of its log."
           runbook_url: "docs/alerts.md#kedgerestarting"
+      # These problems have no rule of their own.
+      - alert: KedgeNeedsOperator
+        expr: kedge_problem{problem=~"Kedge(ClientsWait|JoinFailed|SiteRefused|SiteDuplicate|PrefixMismatch|PodAccessBroken|ServerDown|ConfigurationInvalid|KubernetesDown|KubernetesUsesOtherStore|KubernetesCannotRestart|FailoverBroken|VirtualIpBroken|MachineCheck|ChecksStale)"} == 1 or (kedge_problem{problem="KedgeControlPlaneCertificateExpires"} == 1 unless on (job, instance) kedge_control_plane_certificate_expiry_timestamp_seconds)
+        for: 2m
+        labels: {severity: '{{ if eq $labels.severity "critical" }}critical{{ else }}warning{{ end }}'}
+        annotations:
+          summary: "kedge on {{ $labels.instance }} reports the problem {{ $labels.problem }}"
+          description: "Run `kedge status` to see the cause and the remedy."
+          runbook_url: "docs/alerts.md#kedgeneedsoperator"
       - alert: KedgeDataDamaged
         expr: kedge_corrupt_alarm == 1 or on (job, instance) kedge_pair_condition{condition="repairing"} == 1
         labels: {severity: critical}
@@ -149,7 +158,7 @@ groups:
           description: "Check the API server's log for the errors, and the kedge status page for the slowest requests."
           runbook_url: "docs/alerts.md#kedgerequestsfail"
       - alert: KedgeOutOfFiles
-        expr: process_open_fds{job=~".*kedge.*"} / process_max_fds > 0.8
+        expr: process_open_fds{job=~".*kedge.*"} / process_max_fds > 0.80
         for: 10m
         labels: {severity: warning}
         annotations:

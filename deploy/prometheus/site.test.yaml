@@ -296,3 +296,22 @@ tests:
           - {labels: '{alertname="KedgeDataDamaged"}', value: 1}
           - {labels: '{alertname="KedgePairFailoverBlocked"}', value: 1}
           - {labels: '{alertname="KedgePairFault"}', value: 1}
+
+  - name: problems without a rule of their own
+    interval: 1m
+    input_series:
+      - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeKubernetesDown",severity="critical"}', values: '1x60'}
+      - {series: 'kedge_problem{job="kedge",instance="b",problem="KedgeChecksStale",severity="unknown"}', values: '1x60'}
+      - {series: 'kedge_problem{job="kedge",instance="k3s",problem="KedgeControlPlaneCertificateExpires",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_problem{job="kedge",instance="kubeadm",problem="KedgeControlPlaneCertificateExpires",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_problem{job="kedge",instance="c",problem="KedgeDiskSlow",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_problem{job="kedge",instance="d",problem="KedgeRestarting",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_control_plane_certificate_expiry_timestamp_seconds{job="kedge",instance="kubeadm"}', values: '9000x60'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="KedgeNeedsOperator",instance="a",severity="critical"}', value: 1}
+          - {labels: '{alertname="KedgeNeedsOperator",instance="b",severity="warning"}', value: 1}
+          - {labels: '{alertname="KedgeNeedsOperator",instance="k3s",severity="warning"}', value: 1}
+          - {labels: '{alertname="KedgeRestarting",instance="d",severity="warning"}', value: 1}
