@@ -311,7 +311,7 @@ outputs:
           The result, and the remedy (text: `fix`)
 
   kedge doctor --site:
-    sources: [shim/app/serve/site_findings.c]
+    sources: [shim/app/serve/site_findings.c, shim/app/status/status_sites.c]
     tables:
       doctor-site:
         site: The name of the site

@@ -2,51 +2,25 @@
 #include "shim/app/serve/site_findings.h"
 
 #include "shim/app/runtime/program.h"
+#include "shim/app/status/status_sites.h"
 #include "shim/base/exit.h"
 #include "sync/hub/hub.h"
 #include "sync/hub/promotion_record.h"
 #include "sync/hub/site_problems.h"
-#include "sync/hub/site_reports.h"
 #include "sync/service/service.h"
-
-#include <sys/param.h>
-
-static void put_machine(struct out *out, const json_t *report)
-{
-	static const char *const members[] = {"machine",    "machine-id", "version", "current",
-					      "superseded", "findings",	  "omitted"};
-	int64_t received_ms = json_integer_value(json_object_get(report, "received-ms"));
-	int64_t age_ms = clock_system.wall_ms(NULL) - received_ms;
-
-	out_begin(out, NULL);
-	for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++) {
-		const json_t *value = json_object_get(report, members[i]);
-
-		if (value)
-			out_json(out, members[i], json_deep_copy(value));
-	}
-	out_time(out, "received", received_ms);
-	out_number(out, "age-seconds", MAX(age_ms, 0) / MS_PER_SECOND);
-	out_end(out);
-}
 
 static void put_site(struct out *out, const struct sync_hub *hub, const struct enrol_site *listed)
 {
 	const struct fleet_site *site = fleet_find(hub->fleet, listed->name);
-	const json_t *reports = site_reports_of(hub, listed->name);
 
 	out_format(out, "site", "%s", listed->name);
 	out_truth(out, "joined", listed->state == SITE_JOINED);
 	out_truth(out, "connected", site && (site->is_linked || site->is_linked_elsewhere));
-	out_truth(out, "complete", site_records_are_known(hub));
 	if (site)
 		site_problems_put(hub->fleet, site, "problems", out);
 	else
 		out_json(out, "problems", json_array());
-	out_begin_list(out, "machines");
-	for (size_t i = 0; i < json_array_size(reports); i++)
-		put_machine(out, json_array_get(reports, i));
-	out_end(out);
+	status_machines_put(hub, listed->name, out);
 }
 
 void site_findings_answer(struct program *program, const struct control_request *request)
