@@ -71,6 +71,15 @@ static int compare(const json_t *one, const json_t *other, const char *name)
 	return strcmp(machine_report_text(one, name), machine_report_text(other, name));
 }
 
+/* Two members from one image can have the same ID, but not the same place. */
+static bool is_same_machine(const json_t *one, const json_t *other)
+{
+	json_int_t places = number_of(one, "places"), other_places = number_of(other, "places");
+
+	return !compare(one, other, "machine-id") &&
+	       (!places || !other_places || (places & other_places));
+}
+
 /* Also removes old superseded entries.  Returns whether the machine had the same places before. */
 static bool remove_previous(json_t *list, const json_t *entry)
 {
@@ -79,7 +88,7 @@ static bool remove_previous(json_t *list, const json_t *entry)
 	for (size_t i = json_array_size(list); i--;) {
 		const json_t *old = json_array_get(list, i);
 		int64_t age_ms = number_of(entry, "received-ms") - number_of(old, "received-ms");
-		bool is_same = !compare(old, entry, "machine-id");
+		bool is_same = is_same_machine(old, entry);
 
 		if (is_same)
 			is_known = number_of(old, "places") == number_of(entry, "places");

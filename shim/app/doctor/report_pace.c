@@ -61,6 +61,8 @@ bool report_pace_is_due(const struct report_pace *pace, const struct report_occa
 	if (occasion->is_waiting &&
 	    (pace->waiting_calls < EAGER_CALLS || silent_s >= intervals_of(occasion)->waiting_s))
 		return true;
+	if (!occasion->is_waiting && pace->waiting_calls)
+		return true; /* An operator may be waiting for the outcome of a promotion. */
 	return occasion->digest != pace->digest && may_send_change(pace, occasion);
 }
 

@@ -107,6 +107,10 @@ static void test_a_waiting_member_keeps_calling(void **state)
 	occasion.is_waiting = true;
 	assert_int_equal(calls_within(500, REPORT_SENT), 20);
 	assert_int_equal(calls_within(3600, REPORT_SENT), 12);
+	pace.budget_s = occasion.now_s + DAY_S;
+	occasion.is_waiting = false;
+	occasion.digest++;
+	assert_int_equal(calls_within(500, REPORT_SENT), 1);
 }
 
 int main(void)

@@ -86,6 +86,18 @@ static void test_a_clone_does_not_keep_hiding_its_original(void **state)
 	json_decref(list);
 }
 
+static void test_members_with_one_id_are_two_machines(void **state)
+{
+	json_t *list = json_array();
+
+	(void)state;
+	add(list, 'a', 3, NOW_MS);
+	add(list, 'a', 1, NOW_MS);
+	add(list, 'a', 2, NOW_MS);
+	assert_string_equal(current(list, KEY, NOW_MS), "aa");
+	json_decref(list);
+}
+
 static void test_malformed_reports_are_refused(void **state)
 {
 	(void)state;
@@ -136,6 +148,7 @@ int main(void)
 		cmocka_unit_test(test_a_report_that_is_not_repeated_stays_but_is_outdated),
 		cmocka_unit_test(test_replacements_never_displace_the_other_member),
 		cmocka_unit_test(test_a_clone_does_not_keep_hiding_its_original),
+		cmocka_unit_test(test_members_with_one_id_are_two_machines),
 		cmocka_unit_test(test_malformed_reports_are_refused),
 		cmocka_unit_test(test_the_hub_cleans_what_a_site_sends),
 		cmocka_unit_test(test_figures_are_no_change_but_words_are),
