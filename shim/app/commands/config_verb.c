@@ -46,7 +46,7 @@ int config_select(const struct invocation *call, struct config *config, struct f
 static int check(const struct invocation *call, const struct config *config,
 		 struct findings *findings)
 {
-	struct survey survey = {.config = config, .findings = findings};
+	struct machine_survey survey = {.config = config, .findings = findings};
 	int status = EXIT_OK;
 	struct out out;
 

@@ -22,7 +22,7 @@
 static void look(struct doctor *doctor)
 {
 	const struct config *config = doctor->config;
-	struct survey survey = {
+	struct machine_survey survey = {
 		.config = config,
 		.config_errors = doctor->findings->wrong_count ? doctor->findings : NULL,
 		.preflight = preflight_check,
@@ -117,7 +117,7 @@ static int record(const struct invocation *call, struct config *config,
 		  const struct findings *config_errors)
 {
 	struct findings findings = {0};
-	struct survey survey = {.config = config,
+	struct machine_survey survey = {.config = config,
 				.config_errors = config_errors,
 				.preflight = preflight_check,
 				.findings = &findings};

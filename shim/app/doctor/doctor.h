@@ -2,8 +2,8 @@
 /* doctor.h - what `kedge doctor` looks at.  Every look adds findings: what is so, and what to do.
  * ETCD_DATA_DIR and KEDGE_CONTROL_SOCKET lead to the server that is asked.
  *
- * Nothing is changed; the disk gets a small file that is removed.  All of it ends within a minute,
- * whatever hangs.
+ * Nothing is changed; the disk gets a small file that is removed.  Each check that can hang has a
+ * time limit.
  * Ownership: all is the caller's.  Threads: one. */
 #ifndef SHIM_APP_DOCTOR_DOCTOR_H
 #define SHIM_APP_DOCTOR_DOCTOR_H

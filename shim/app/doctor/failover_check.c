@@ -44,7 +44,7 @@ static bool is_unsettled(const struct virtual_ip_facts *facts)
 	return facts->is_held_elsewhere == (facts->is_held_here ? EVIDENCE_YES : EVIDENCE_NO);
 }
 
-static void check_virtual_ip(const struct survey *survey, const struct kube_api *api,
+static void check_virtual_ip(const struct machine_survey *survey, const struct kube_api *api,
 			     const char *address, const char *interface)
 {
 	const json_t *unit = json_object_get(survey->units, "keepalived.service");
@@ -71,7 +71,7 @@ static void check_virtual_ip(const struct survey *survey, const struct kube_api 
 /* --- the Node and its workloads --------------------------------------------------------------- */
 
 struct workload_query {
-	const struct survey *survey;
+	const struct machine_survey *survey;
 	const struct kube_api *api;
 	struct workload_facts facts;
 };
@@ -80,7 +80,7 @@ struct workload_query {
 static json_t *query_in_child(void *context)
 {
 	struct workload_query *query = context;
-	const struct survey *survey = query->survey;
+	const struct machine_survey *survey = query->survey;
 	json_t *pods, *volumes, *result = NULL;
 	char target[2 * HOST_VALUE_BYTES];
 	struct findings findings = {0};
@@ -112,7 +112,7 @@ static json_t *query_workloads(void *query)
 	return bounded_json(WORKLOADS_TIMEOUT_S, query_in_child, query);
 }
 
-static void check_workloads(const struct survey *survey, const struct kube_api *api,
+static void check_workloads(const struct machine_survey *survey, const struct kube_api *api,
 			    const json_t *nodes, const char *name)
 {
 	struct workload_query query = {
@@ -136,7 +136,7 @@ static void check_workloads(const struct survey *survey, const struct kube_api *
 	json_decref(found);
 }
 
-/* The name of a Node need not be the host name, so an address of this machine also identifies it. */
+/* The name of a Node need not be the host name, so its address also identifies it. */
 static const json_t *find_own_node(const json_t *nodes, const char *virtual_ip)
 {
 	const json_t *found = NULL;
@@ -155,7 +155,7 @@ static const json_t *find_own_node(const json_t *nodes, const char *virtual_ip)
 	return found;
 }
 
-static void check_node(const struct survey *survey, const struct kube_api *api, const json_t *nodes,
+static void check_node(const struct machine_survey *survey, const struct kube_api *api, const json_t *nodes,
 		       const char *virtual_ip)
 {
 	const json_t *node = find_own_node(nodes, virtual_ip);
@@ -169,7 +169,7 @@ static void check_node(const struct survey *survey, const struct kube_api *api, 
 		check_workloads(survey, api, nodes, object_json_text(node, "metadata.name"));
 }
 
-void failover_check(const struct survey *survey, const struct kube_api *api, const json_t *nodes)
+void failover_check(const struct machine_survey *survey, const struct kube_api *api, const json_t *nodes)
 {
 	char address[HOST_VALUE_BYTES] = "", interface[HOST_VALUE_BYTES];
 

@@ -8,7 +8,8 @@
 #include "shim/app/doctor/kube_api.h"
 #include "shim/app/doctor/survey.h"
 
-/* `api` is NULL unless the API server of this machine is ready.  `nodes` is its list of Nodes, or NULL. */
-void failover_check(const struct survey *survey, const struct kube_api *api, const json_t *nodes);
+/* `api` is NULL unless the API server of this machine is ready.  `nodes` is its list of Nodes,
+ * or NULL. */
+void failover_check(const struct machine_survey *survey, const struct kube_api *api, const json_t *nodes);
 
 #endif

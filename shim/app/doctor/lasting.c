@@ -84,7 +84,8 @@ void lasting_add_findings(const struct lasting *lasting, const struct findings *
 	}
 }
 
-/* The members of a pair wait or run alone in every reboot.  A member that asks for a promotion has already waited. */
+/* The members of a pair wait or run alone in every reboot.  A member that asks for a promotion
+ * has already waited. */
 static int problem_grace_s(const json_t *status, enum problem_id id)
 {
 	if (id == PROBLEM_PAIR_WAITS)

@@ -2,8 +2,8 @@
 /* public_text.h - removes from a message what must not leave the site.
  *
  * Messages of the server and about its configuration can quote values, keys and URLs with
- * passwords.  The result has "..." in place of quoted text, of words with an "@", and of words with a
- * slash that are not known to be files.  Pure; any thread. */
+ * passwords.  The result has "..." in place of quoted text, of words with an "@", and of words
+ * with a slash that are not known to be files.  Pure; any thread. */
 #ifndef SHIM_APP_DOCTOR_PUBLIC_TEXT_H
 #define SHIM_APP_DOCTOR_PUBLIC_TEXT_H
 

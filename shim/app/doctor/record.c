@@ -93,7 +93,7 @@ static void set_text(json_t *object, const char *name, const char *text)
 		json_object_set_new(object, name, out_json_text(bytes_of_string(text)));
 }
 
-static void put_settings(const struct survey *survey, json_t *record)
+static void put_settings(const struct machine_survey *survey, json_t *record)
 {
 	const json_t *unit = json_object_get(survey->units, "kedge.service");
 	const struct config *config = survey->config;
@@ -115,7 +115,7 @@ static void put_settings(const struct survey *survey, json_t *record)
 
 /* --- the report ------------------------------------------------------------------------------- */
 
-/* Clones of an image can share /etc/machine-id, but not their hardware and the names of their Nodes. */
+/* Clones of an image can share /etc/machine-id, but not their hardware and Node names. */
 static void put_identity(const char *data_dir, json_t *report)
 {
 	static const char *const files[] = {"/etc/machine-id", "/sys/class/dmi/id/product_uuid",
@@ -139,14 +139,14 @@ static void put_identity(const char *data_dir, json_t *report)
 
 static json_t *check_in_child(void *context)
 {
-	struct survey *survey = context;
+	struct machine_survey *survey = context;
 
 	shop_check(survey);
 	return json_pack("{so sO sO*}", "findings", verdicts_encode(survey->findings), "memory",
 			 survey->memory, "status", survey->status);
 }
 
-static json_t *make_report(struct survey *survey, int64_t now_s)
+static json_t *make_report(struct machine_survey *survey, int64_t now_s)
 {
 	json_t *result = bounded_json(CHECKS_TIMEOUT_S, check_in_child, survey), *report, *clean;
 	struct lasting lasting = {.now_s = now_s, .since = json_object(), .reported = json_array()};
@@ -239,7 +239,7 @@ static json_t *load_memory(const char *data_dir)
 	return json_pack("{so}", "owner", owner);
 }
 
-json_t *record_run(struct survey *survey)
+json_t *record_run(struct machine_survey *survey)
 {
 	int directory = open_directory(&survey->user), error = 0;
 	json_int_t now_s = recorded_findings_now_s();

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* record.h - `kedge doctor --record`: runs the checks, and saves the findings that last.
  *
- * Besides the record that shim/app/runtime/recorded_findings.h reads, the directory gets the private
+ * Besides the record that shim/app/runtime/recorded_findings.h reads, the directory gets the
  * file memory.json, with the start of each grace period and the results of expensive checks.
  * Threads: see survey.h.  Limits: the checks are given up after 45 s, which is a finding too. */
 #ifndef SHIM_APP_DOCTOR_RECORD_H
@@ -14,6 +14,6 @@
 bool record_complete_config(struct config *config, bool is_valid);
 /* Takes a survey that has begun.  Returns the saved record, which the caller releases, or NULL with
  * the cause in errno. */
-json_t *record_run(struct survey *survey);
+json_t *record_run(struct machine_survey *survey);
 
 #endif

@@ -130,13 +130,13 @@ static void check_config_files(const struct config *config, struct findings *fin
 		check_readable(config->drop_ins.gl_pathv[i], R_OK, findings);
 }
 
-static const char *shown_text(const struct survey *survey, const char *text,
+static const char *shown_text(const struct machine_survey *survey, const char *text,
 			      char buffer[PUBLIC_TEXT_BYTES])
 {
 	return survey->memory && text ? public_text(text, survey->config->data_dir, buffer) : text;
 }
 
-static void copy_errors(const struct survey *survey, const struct findings *from,
+static void copy_errors(const struct machine_survey *survey, const struct findings *from,
 			const struct finding *kind, struct findings *to)
 {
 	char line[PUBLIC_TEXT_BYTES], text[PUBLIC_TEXT_BYTES];
@@ -162,7 +162,7 @@ static void locate_errors(const struct findings *errors, const struct finding *k
 	}
 }
 
-static void check_config(const struct survey *survey, bool is_writable, struct findings *findings)
+static void check_config(const struct machine_survey *survey, bool is_writable, struct findings *findings)
 {
 	const struct finding *kind = VERDICT(CONFIGURATION_INVALID, "configuration", GRACE_CHANGE_S,
 					     "correct this before kedge restarts; `kedge doctor` "
@@ -181,7 +181,7 @@ static void check_config(const struct survey *survey, bool is_writable, struct f
 }
 
 /* Returns whether a server has locked the data directory. */
-static bool check_files(const struct survey *survey, struct findings *findings)
+static bool check_files(const struct machine_survey *survey, struct findings *findings)
 {
 	struct findings found = {0};
 	struct doctor doctor = {.config = survey->config, .findings = &found};
@@ -201,7 +201,7 @@ static json_t *inspect_as_user(void *context)
 {
 	char failure[PROBLEM_BYTES] = "", text[PUBLIC_TEXT_BYTES];
 	bool has_disk, is_read_only, is_full, has_process;
-	const struct survey *survey = context;
+	const struct machine_survey *survey = context;
 	struct findings config = {0}, files = {0};
 	struct statvfs disk;
 	json_t *result;
@@ -227,7 +227,7 @@ static json_t *inspect_as_user(void *context)
 
 /* --- the checks ------------------------------------------------------------------------------- */
 
-static void check_outage(const struct survey *survey, const json_t *seen)
+static void check_outage(const struct machine_survey *survey, const json_t *seen)
 {
 	const json_t *unit = json_object_get(survey->units, "kedge.service");
 	const struct outage_facts facts = {
@@ -248,7 +248,7 @@ static void check_outage(const struct survey *survey, const json_t *seen)
 		outage_judge(&facts, survey->findings);
 }
 
-static void check_timer(const struct survey *survey)
+static void check_timer(const struct machine_survey *survey)
 {
 	const json_t *timer = json_object_get(survey->units, CHECK_TIMER);
 	enum unit_state state = systemctl_state(timer);
@@ -269,7 +269,7 @@ static void check_timer(const struct survey *survey)
 					 "whether Kubernetes works");
 }
 
-void service_check(const struct survey *survey)
+void service_check(const struct machine_survey *survey)
 {
 	json_t *seen;
 
@@ -296,7 +296,7 @@ void service_check(const struct survey *survey)
 
 static json_t *check_access_as_user(void *context)
 {
-	const struct survey *survey = context;
+	const struct machine_survey *survey = context;
 	struct findings findings = {0};
 	json_t *result;
 
@@ -307,7 +307,7 @@ static json_t *check_access_as_user(void *context)
 	return result;
 }
 
-void service_check_access(const struct survey *survey)
+void service_check_access(const struct machine_survey *survey)
 {
 	json_t *found = survey->is_service ? bounded_json(INSPECT_TIMEOUT_S, check_access_as_user,
 							  (void *)survey)

@@ -25,8 +25,8 @@ struct outage_facts {
 void outage_judge(const struct outage_facts *facts, struct findings *findings);
 
 /* Needs survey->status. */
-void service_check(const struct survey *survey);
+void service_check(const struct machine_survey *survey);
 /* Only checks that the installed service can read its configuration files. */
-void service_check_access(const struct survey *survey);
+void service_check_access(const struct machine_survey *survey);
 
 #endif

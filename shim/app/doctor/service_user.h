@@ -2,7 +2,8 @@
 /* service_user.h - the user as which the server runs.
  *
  * That user controls every path in the data directory, so root reads them only in a child process
- * that has become the user.  Ownership: a plain value.  Threads: the caller must be the only one. */
+ * that has become the user.  Ownership: a plain value.
+ * Threads: the caller must be the only one. */
 #ifndef SHIM_APP_DOCTOR_SERVICE_USER_H
 #define SHIM_APP_DOCTOR_SERVICE_USER_H
 

@@ -24,7 +24,7 @@
 #define CERTIFICATES_AGE_MAX_S 300
 
 struct shop {
-	const struct survey *survey;
+	const struct machine_survey *survey;
 	const json_t *k3s_unit;
 	struct k3s_server k3s;
 	bool has_k3s;
@@ -49,7 +49,7 @@ static long long changed_s(const struct shop *shop, const char *name)
 /* The facts are kept as bytes.  That is safe, because each build discards the memory of others. */
 static json_t *read_store(void *context)
 {
-	const struct survey *survey = ((struct shop *)context)->survey;
+	const struct machine_survey *survey = ((struct shop *)context)->survey;
 	char name[HOST_VALUE_BYTES], digits[2 * sizeof(struct cluster_facts) + 1];
 	struct cluster_facts facts;
 
@@ -62,7 +62,7 @@ static json_t *read_store(void *context)
 
 static bool load_store(struct shop *shop)
 {
-	const struct survey *survey = shop->survey;
+	const struct machine_survey *survey = shop->survey;
 	bool had_error = json_is_true(json_object_get(survey->memory, "store-error"));
 	const struct survey_step step = {"store", shop->inputs,
 					 had_error ? STORE_AGE_AFTER_ERROR_S : STORE_AGE_MAX_S,
@@ -88,7 +88,7 @@ static bool load_store(struct shop *shop)
 
 static void check_distribution(struct shop *shop)
 {
-	const struct survey *survey = shop->survey;
+	const struct machine_survey *survey = shop->survey;
 	struct findings found = {0};
 	struct doctor doctor = {.config = survey->config, .findings = &found};
 
@@ -177,7 +177,7 @@ static bool keeps_restarting(const struct shop *shop)
 /* The resource version of a list is the revision of the datastore. */
 static enum evidence list_nodes(struct shop *shop)
 {
-	const struct survey *survey = shop->survey;
+	const struct machine_survey *survey = shop->survey;
 	int64_t before = object_json_integer(survey->status, "revision"), after = before, listed;
 
 	shop->nodes = kube_api_get(&shop->api, "/api/v1/nodes");
@@ -211,9 +211,7 @@ static void check_kubernetes(struct shop *shop)
 		facts.has_restarted = keeps_restarting(shop);
 		facts.has_own_database =
 			changed_s(shop, "db/state.db") || changed_s(shop, "db/etcd/member");
-		/* A k3s that was configured by hand can have its flags in any script. */
-		facts.lacks_endpoint = (shop->survey->is_set_up || facts.has_own_database) &&
-				       !k3s_has_endpoint(&shop->k3s);
+		facts.lacks_endpoint = !k3s_has_endpoint(&shop->k3s);
 		find_empty_file(shop, empty_file);
 	} else if (!shop->stored.has_api_server || !kube_api_of_other(&shop->api)) {
 		return;
@@ -227,10 +225,13 @@ static void check_kubernetes(struct shop *shop)
 			 kube_api_is_ready(&shop->api, shop->api.host, why);
 	if (shop->is_ready)
 		facts.uses_store = list_nodes(shop);
+	/* A k3s that was configured by hand can have its endpoint in any script. */
+	if (!shop->survey->is_set_up && (!facts.has_own_database || facts.uses_store != EVIDENCE_NO))
+		facts.lacks_endpoint = false;
 	kubernetes_judge(&facts, shop->survey->findings);
 }
 
-void shop_check(struct survey *survey)
+void shop_check(struct machine_survey *survey)
 {
 	struct shop shop = {.survey = survey};
 

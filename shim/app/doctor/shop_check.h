@@ -8,6 +8,6 @@
 #include "shim/app/doctor/survey.h"
 
 /* Sets survey->status, and adds the findings. */
-void shop_check(struct survey *survey);
+void shop_check(struct machine_survey *survey);
 
 #endif

@@ -13,7 +13,7 @@
 #define AS_ROOT "run `sudo kedge doctor`"
 #define REVISION_SLACK 20 /* a follower can be one commit behind its leader */
 #define FLANNEL "flannel.alpha.coreos.com/"
-#define RETURN_TO_KEDGE "follow the runbook of KedgeKubernetesUsesOtherStore, which returns k3s to the cluster in kedge"
+#define RETURN_TO_KEDGE "to return k3s to kedge, follow the runbook KedgeKubernetesUsesOtherStore"
 
 static bool is_set(const char *text)
 {

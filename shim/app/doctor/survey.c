@@ -12,7 +12,7 @@
 
 #define STATUS_TIMEOUT_S 4
 
-void survey_begin(struct survey *survey)
+void survey_begin(struct machine_survey *survey)
 {
 	static const char *const units[] = {"kedge.service", "k3s.service", "keepalived.service",
 					    CHECK_TIMER, NULL};
@@ -25,7 +25,7 @@ void survey_begin(struct survey *survey)
 					 config->data_dir);
 }
 
-void survey_fini(struct survey *survey)
+void survey_fini(struct machine_survey *survey)
 {
 	json_decref(survey->units);
 	json_decref(survey->status);
@@ -48,7 +48,7 @@ static json_t *ask_as_user(void *context)
 {
 	static const char *const words[] = {"status", "--output", "json"};
 	struct buffer answer = BUFFER_INIT((size_t)CONTROL_ANSWER_BYTES_MAX);
-	const struct survey *survey = context;
+	const struct machine_survey *survey = context;
 	json_t *status = NULL, *part;
 	char path[PATH_MAX];
 
@@ -66,12 +66,12 @@ static json_t *ask_as_user(void *context)
 	return part;
 }
 
-json_t *survey_ask_server(const struct survey *survey)
+json_t *survey_ask_server(const struct machine_survey *survey)
 {
 	return bounded_json(STATUS_TIMEOUT_S, ask_as_user, (void *)survey);
 }
 
-bool survey_is_serving(const struct survey *survey)
+bool survey_is_serving(const struct machine_survey *survey)
 {
 	return survey->status &&
 	       !json_is_false(object_json_at(survey->status, "pair-status.serves"));

@@ -17,7 +17,7 @@
 #define K3S_UNIT_DROP_IN "/etc/systemd/system/k3s.service.d/50-kedge.conf"
 #define SITE_OPTIONS_FILE "/etc/kedge/setup-options"
 
-struct survey {
+struct machine_survey {
 	const struct config *config;
 	const struct findings *config_errors; /* NULL: the caller could load the configuration */
 	void (*preflight)(const struct config *config, struct findings *findings);
@@ -31,13 +31,13 @@ struct survey {
 	json_t *status; /* see survey_ask_server() */
 };
 
-void survey_begin(struct survey *survey);
-void survey_fini(struct survey *survey);
+void survey_begin(struct machine_survey *survey);
+void survey_fini(struct machine_survey *survey);
 
 /* Returns "revision", "problems" and "pair-status" of the server's status, or NULL if the server
  * does not respond.  The caller releases the result. */
-json_t *survey_ask_server(const struct survey *survey);
-bool survey_is_serving(const struct survey *survey);
+json_t *survey_ask_server(const struct machine_survey *survey);
+bool survey_is_serving(const struct machine_survey *survey);
 void survey_control_socket(const struct config *config, char *path, size_t path_bytes);
 
 /* An expensive step, whose result later runs reuse. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* verdict.h - adds findings that are in the table of problems, and passes findings between processes.
+/* verdict.h - names the problem of a finding, and passes findings between processes.
  *
  * Ownership: texts are copied.  Threads: any. */
 #ifndef SHIM_APP_DOCTOR_VERDICT_H
@@ -16,7 +16,8 @@
 
 /* The second argument of findings_report(). */
 #define VERDICT(problem, about, grace, remedy) \
-	(&(struct finding){.level = FINDING_WRONG, .alert = problem_kinds[PROBLEM_##problem].name, .subject = (about), .grace_s = (grace), .mend = (remedy)})
+	(&(struct finding){.level = FINDING_WRONG, .alert = problem_kinds[PROBLEM_##problem].name, \
+			   .subject = (about), .grace_s = (grace), .mend = (remedy)})
 
 /* Returns an array that the caller releases. */
 json_t *verdicts_encode(const struct findings *findings);

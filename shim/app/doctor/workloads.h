@@ -16,7 +16,8 @@ struct workload_facts {
 	const json_t *nodes;
 	const json_t *pods;
 	const json_t *volumes;
-	/* A report for the hub names only workloads that replicate under `rules`, and none if the rules are NULL. */
+	/* A report for the hub names only workloads that replicate under `rules`, and none if
+	 * the rules are NULL. */
 	bool is_for_hub;
 	const struct rules *rules;
 };

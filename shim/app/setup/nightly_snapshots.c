@@ -21,9 +21,11 @@ void nightly_snapshots_describe(const struct setup *setup, struct managed_files 
 
 bool nightly_snapshots_enable(struct setup *setup)
 {
-	if (unit_is_masked(TIMER)) {
+	const char *obstacle = unit_obstacle(TIMER);
+
+	if (obstacle) {
 		setup_say(setup, SETUP_CHOICES,
-			  "There are no nightly snapshots, because " TIMER " is masked.");
+			  "There are no nightly snapshots, because " TIMER " is %s.", obstacle);
 		return true;
 	}
 	setup_say(setup, SETUP_CHOICES,

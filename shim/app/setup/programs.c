@@ -131,12 +131,17 @@ static bool change_unit(const struct setup *setup, const char *verb, const char 
 	return setup->is_dry_run || systemctl_run(verb, unit, problem) || setup_fail("%s", problem);
 }
 
-bool unit_is_masked(const char *unit)
+const char *unit_obstacle(const char *unit)
 {
+	static const char *const roots[] = {"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"};
 	char path[PATH_MAX], target[PATH_MAX];
 
-	snprintf(path, sizeof(path), "/etc/systemd/system/%s", unit);
-	return realpath(path, target) && !strcmp(target, "/dev/null");
+	for (size_t i = 0; i < sizeof(roots) / sizeof(*roots); i++) {
+		snprintf(path, sizeof(path), "%s/systemd/system/%s", roots[i], unit);
+		if (realpath(path, target))
+			return strcmp(target, "/dev/null") ? NULL : "masked";
+	}
+	return "not installed";
 }
 
 bool unit_is_active(const struct setup *setup, const char *unit)

@@ -28,7 +28,8 @@ enum progress { PROGRESS_NONE, PROGRESS_UNDER_WAY, PROGRESS_DONE };
 bool kedge_step_await(const struct setup *setup, const struct kedge_step *step,
 		      enum progress (*judge)(const json_t *output));
 
-bool unit_is_masked(const char *unit);
+/* Returns "masked" or "not installed" if an optional unit cannot be enabled, or else NULL. */
+const char *unit_obstacle(const char *unit);
 bool unit_is_active(const struct setup *setup, const char *unit);
 /* Call this before a change that a unit reads only at its start.  The note outlives an interrupted
  * run, but not a reboot, which restarts the unit anyway. */

@@ -89,10 +89,13 @@ static bool prepare(struct setup *setup, struct machine_plan *plan, struct manag
 
 static bool enable_checks(struct setup *setup)
 {
-	if (!unit_is_masked(CHECK_TIMER))
+	const char *obstacle = unit_obstacle(CHECK_TIMER);
+
+	if (!obstacle)
 		return unit_bring_up(setup, CHECK_TIMER);
 	setup_say(setup, SETUP_CHOICES,
-		  "Nothing checks whether Kubernetes works, because " CHECK_TIMER " is masked.");
+		  "Nothing checks whether Kubernetes works, because " CHECK_TIMER " is %s.",
+		  obstacle);
 	return true;
 }
 

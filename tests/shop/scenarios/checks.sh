@@ -131,7 +131,7 @@ read_only_disk || return
 for name in first second; do
 	verify "k3s starts on the $name machine" start_k3s $name && await "its node is ready" node_ready $name || return
 done
-await "the doctor has evidence for each check" omits '^unknown\|^ERROR' on first kedge doctor
+await "the doctor has evidence for each check" omits '^unknown|^ERROR' on first kedge doctor
 say "a run takes $(measure_cpu) of CPU time"
 latent_faults && bad_start && reinstallation || return
 await "the notes are gone" omits KedgeWorkloadCannotFailOver reported

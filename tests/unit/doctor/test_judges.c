@@ -200,8 +200,13 @@ static void a_node_takes_pods_and_their_traffic(void **state)
 }
 
 #define POD(namespace, owner, spec) \
-	"{'metadata': {'name': 'web-5f-x', 'namespace': '" namespace "', 'labels': {'pod-template-hash': '5f'}, 'ownerReferences': [{'kind': '" owner "', 'name': 'web-5f'}]}, 'status': {'phase': 'Running'}, 'spec': {" spec "}}"
-#define DAEMON "{'metadata': {'ownerReferences': [{'kind': 'DaemonSet'}]}, 'status': {'phase': 'Running'}, 'spec': {" IMAGE("own") "}}"
+	"{'metadata': {'name': 'web-5f-x', 'namespace': '" namespace "', " \
+	"'labels': {'pod-template-hash': '5f'}, " \
+	"'ownerReferences': [{'kind': '" owner "', 'name': 'web-5f'}]}, " \
+	"'status': {'phase': 'Running'}, 'spec': {" spec "}}"
+#define DAEMON \
+	"{'metadata': {'ownerReferences': [{'kind': 'DaemonSet'}]}, " \
+	"'status': {'phase': 'Running'}, 'spec': {" IMAGE("own") "}}"
 #define IMAGE(name) "'containers': [{'image': '" name "'}]"
 #define CLAIM(name) "'volumes': [{'persistentVolumeClaim': {'claimName': '" name "'}}]"
 #define WEB(spec) POD("shop", "ReplicaSet", spec)
