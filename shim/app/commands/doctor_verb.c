@@ -118,9 +118,9 @@ static int record(const struct invocation *call, struct config *config,
 {
 	struct findings findings = {0};
 	struct machine_survey survey = {.config = config,
-				.config_errors = config_errors,
-				.preflight = preflight_check,
-				.findings = &findings};
+					.config_errors = config_errors,
+					.preflight = preflight_check,
+					.findings = &findings};
 	int status = EXIT_OK;
 	json_t *saved;
 	struct out out;

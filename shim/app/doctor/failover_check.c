@@ -155,8 +155,8 @@ static const json_t *find_own_node(const json_t *nodes, const char *virtual_ip)
 	return found;
 }
 
-static void check_node(const struct machine_survey *survey, const struct kube_api *api, const json_t *nodes,
-		       const char *virtual_ip)
+static void check_node(const struct machine_survey *survey, const struct kube_api *api,
+		       const json_t *nodes, const char *virtual_ip)
 {
 	const json_t *node = find_own_node(nodes, virtual_ip);
 
@@ -169,7 +169,8 @@ static void check_node(const struct machine_survey *survey, const struct kube_ap
 		check_workloads(survey, api, nodes, object_json_text(node, "metadata.name"));
 }
 
-void failover_check(const struct machine_survey *survey, const struct kube_api *api, const json_t *nodes)
+void failover_check(const struct machine_survey *survey, const struct kube_api *api,
+		    const json_t *nodes)
 {
 	char address[HOST_VALUE_BYTES] = "", interface[HOST_VALUE_BYTES];
 

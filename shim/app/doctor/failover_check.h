@@ -10,6 +10,7 @@
 
 /* `api` is NULL unless the API server of this machine is ready.  `nodes` is its list of Nodes,
  * or NULL. */
-void failover_check(const struct machine_survey *survey, const struct kube_api *api, const json_t *nodes);
+void failover_check(const struct machine_survey *survey, const struct kube_api *api,
+		    const json_t *nodes);
 
 #endif

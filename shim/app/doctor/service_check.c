@@ -162,7 +162,8 @@ static void locate_errors(const struct findings *errors, const struct finding *k
 	}
 }
 
-static void check_config(const struct machine_survey *survey, bool is_writable, struct findings *findings)
+static void check_config(const struct machine_survey *survey, bool is_writable,
+			 struct findings *findings)
 {
 	const struct finding *kind = VERDICT(CONFIGURATION_INVALID, "configuration", GRACE_CHANGE_S,
 					     "correct this before kedge restarts; `kedge doctor` "

@@ -226,7 +226,8 @@ static void check_kubernetes(struct shop *shop)
 	if (shop->is_ready)
 		facts.uses_store = list_nodes(shop);
 	/* A k3s that was configured by hand can have its endpoint in any script. */
-	if (!shop->survey->is_set_up && (!facts.has_own_database || facts.uses_store != EVIDENCE_NO))
+	if (!shop->survey->is_set_up &&
+	    (!facts.has_own_database || facts.uses_store != EVIDENCE_NO))
 		facts.lacks_endpoint = false;
 	kubernetes_judge(&facts, shop->survey->findings);
 }
