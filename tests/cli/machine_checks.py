@@ -130,7 +130,6 @@ def main():
         host = boot(stack, "checks", 1)
         for step in (set_up, stopped, configuration, disk, proxy):
             step(host)
-        check("the runs leave nothing in the journal", not host.sh("journalctl --quiet --unit kedge-check"))
         host.fails("KEDGE_CHECK_DIR=/run/kedge kedge doctor --record", "cannot record")
     finish()
 

@@ -9,11 +9,8 @@
 #include <string.h>
 
 static const char *const level_words[] = {
-	[FINDING_OK] = "ok",
-	[FINDING_NOTE] = "note",
-	[FINDING_UNKNOWN] = "unknown",
-	[FINDING_WARNING] = "warning",
-	[FINDING_WRONG] = "wrong",
+	[FINDING_OK] = "ok",	       [FINDING_NOTE] = "note",	  [FINDING_UNKNOWN] = "unknown",
+	[FINDING_WARNING] = "warning", [FINDING_WRONG] = "wrong",
 };
 
 void findings_fini(struct findings *findings)
@@ -56,6 +53,7 @@ void findings_add(struct findings *findings, const struct finding *finding)
 		.mend = copy_of(finding->mend),
 		.alert = copy_of(finding->alert),
 		.grace_s = finding->grace_s,
+		.is_urgent = finding->is_urgent,
 	};
 }
 

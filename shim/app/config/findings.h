@@ -31,6 +31,7 @@ struct finding {
 	const char *mend;
 	const char *alert; /* the name in the table of problems, or NULL */
 	int grace_s;	   /* how long it must last before `kedge doctor --record` reports it */
+	bool is_urgent;	   /* critical in that report, whatever the level */
 };
 
 struct findings {

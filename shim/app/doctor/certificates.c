@@ -6,6 +6,7 @@
 
 #include "shim/app/config/url_list.h"
 #include "shim/base/plain.h"
+#include "shim/base/thresholds.h"
 #include "shim/net/url.h"
 
 #include <errno.h>
@@ -21,7 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define DAYS_WARNING 14
+#define DAYS_WARNING THRESHOLD_CERTIFICATE_DAYS
 #define READ_TIMEOUT_S 5
 
 /* --- files ------------------------------------------------------------------------------------ */

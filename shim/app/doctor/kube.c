@@ -6,6 +6,7 @@
 #include "shim/base/problem_table.h"
 
 #include "shim/base/stream.h"
+#include "shim/base/thresholds.h"
 #include "shim/metrics/kube_certificates.h"
 
 #include <string.h>
@@ -27,6 +28,7 @@ static void say_soon(struct doctor *doctor, const struct kube_certificates *foun
 {
 	const char *alert = problem_kinds[PROBLEM_CONTROL_PLANE_CERTIFICATE_EXPIRES].name;
 	int64_t now_s = (int64_t)time(NULL);
+	int64_t urgent_s = now_s + THRESHOLD_CERTIFICATE_DAYS * DAY_S;
 	size_t soon = kube_certificates_soon(found, now_s);
 	char names[KUBE_TEXT_BYTES];
 
@@ -38,6 +40,7 @@ static void say_soon(struct doctor *doctor, const struct kube_certificates *foun
 							      ? FINDING_WRONG
 							      : FINDING_WARNING,
 					     .alert = alert,
+					     .is_urgent = found->soonest[i].expiry_s < urgent_s,
 					     .subject = SUBJECT,
 					     .text = names,
 					     .mend = kube_certificate_mend(&found->soonest[i]),

@@ -58,9 +58,10 @@ static enum severity severity_of(const struct finding *finding, enum problem_id 
 {
 	if (finding->level == FINDING_UNKNOWN)
 		return SEVERITY_UNKNOWN;
+	if (finding->is_urgent)
+		return SEVERITY_CRITICAL;
 	if (finding->level == FINDING_WRONG)
-		return id == PROBLEM_CONTROL_PLANE_CERTIFICATE_EXPIRES ? SEVERITY_CRITICAL
-								       : problem_kinds[id].severity;
+		return problem_kinds[id].severity;
 	return finding->level == FINDING_WARNING && finding->alert ? SEVERITY_WARNING
 								   : SEVERITY_INFO;
 }

@@ -182,8 +182,11 @@ static void look_at_join(struct doctor *doctor, bool is_site)
 {
 	const char *data_dir = doctor->config->data_dir;
 	struct join_failure failure;
+	bool has_failed = !is_site && join_failure_load(data_dir, (int64_t)time(NULL), &failure);
 
-	if (!is_site && join_failure_load(data_dir, (int64_t)time(NULL), &failure))
+	if (has_failed && doctor->server)
+		return; /* The server reports the failure among its problems. */
+	if (has_failed)
 		findings_say(doctor->findings, failure.is_refused ? FINDING_WRONG : FINDING_WARNING,
 			     "join", failure.remedy, "this server has not joined its hub yet: %s",
 			     failure.cause);

@@ -95,6 +95,7 @@ bad_start() {
 		printf '[Service]\nEnvironment=CATTLE_NEW_SIGNED_CERT_EXPIRATION_DAYS=5\n' | append second $short &&
 		drop first "ip saddr $VIRTUAL_IP tcp sport 6443" && on second sh -ec "$renew" || return
 	fires second KedgeControlPlaneCertificateExpires client-scheduler.crt
+	verify "that is critical" shows "CertificateExpires critical" reported
 	fires first KedgeFailoverBroken keepalived
 	fires second KedgeFailoverBroken tunnel
 	fires first KedgeKubernetesDown "not at the virtual IP"
