@@ -15,13 +15,15 @@ from machines import KEDGE, PREFIX, TWIN, hub_and_site, old_program, run_all, va
 
 KEY = "configmaps/shop/a"
 VALUES = {"--site": "shop", "--peer": "shop", "--kind": "configmaps", "--limit": "5", "--timeout": "1s",
-          "--address": "127.0.0.1:1", "--witness": "127.0.0.1:1", "--witness-token-file": "token", "--output": "json"}
+          "--address": "127.0.0.1:1", "--witness": "127.0.0.1:1", "--witness-token-file": "token", "--output": "json",
+          "--valid": "1m"}
 LOCATION_FLAGS = {"--data-dir", "--config-file", "--control-socket"}
 OFFLINE_FLAGS = {"--unused"}  # With these, the command only works on files.
 UNLISTED_FLAGS = {"status": "--site", "peers": "--site", "trace": "--site", "pending list": "--all"}
 # The words without which a command does not reach the server.
 NEEDS = {"conflicts resolve": [KEY, "--take", "shop"], "pair set": ["--witness", "127.0.0.1:1"],
          "site remove": ["shop", "--purge", "--dry-run"], "site set": ["shop", "--namespaces", "x", "--dry-run"]}
+HUB_PROMOTION_FLAGS = {"--peer-is-off", "--valid", "--cancel"}  # They need --site.
 
 
 def send(member, words):
@@ -81,6 +83,8 @@ def command_lines(program):
             value = VALUES.get(flag["name"], (flag["choices"] or ["x"])[-1])
             if flag["name"] not in LOCATION_FLAGS | OFFLINE_FLAGS:
                 lines[name, flag["name"]] = words + [flag["name"]] + ([value] if flag["value"] else [])
+            if name == "pair promote" and flag["name"] in HUB_PROMOTION_FLAGS:
+                lines[name, flag["name"]] += ["--site", "shop"]
     return lines
 
 

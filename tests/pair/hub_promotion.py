@@ -16,9 +16,9 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from checks import eventually, happens, require
-from machines import (KEDGE, PREFIX, TWIN, Ledger, Machine, Member, in_namespaces, old_program, run_all, single,
-                      start_hub, status)
+from checks import eventually, happens, require  # noqa: E402
+from machines import (KEDGE, PREFIX, TWIN, Ledger, Machine, Member, in_namespaces, old_program, run_all,  # noqa: E402
+                      single, start_hub, status)
 
 PROMOTE = ("pair", "promote", "--site", "shop")
 # These addresses exist only in the network namespaces of one scenario.
