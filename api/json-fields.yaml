@@ -11,6 +11,7 @@ not-in-output:
   shim/app/pair/paired_report.c: [other-member]
   shim/app/serve/status_report.c: [more-problems]
   sync/hub/etcd/hub_peers.c: [rules, shares-pauses]
+  sync/hub/fleet_rows.c: [for-hubs, health, seen-ms]
   sync/service/status_text.c: [invited, linked, not-shown, problems]
 
 outputs:
@@ -26,7 +27,7 @@ outputs:
     sources: [shim/app/serve/answers.c, shim/app/serve/status_report.c, shim/output/problems.c,
               shim/app/pair/paired_report.c, sync/host/held_summary.c,
               sync/host/rule_warnings.c, sync/host/site_status.c, sync/hub/etcd/hub_peers.c, sync/inspect/reply.c,
-              sync/service/conflicts.c, sync/service/pod_access.c, sync/service/status.c]
+              sync/service/conflicts.c, sync/service/pod_access.c, sync/service/status.c, sync/hub/fleet_rows.c]
     tables:
       status:
         version, data-dir: The server's release and data directory

@@ -143,11 +143,15 @@ class Box(Host):
             return json.loads(error.stdout) if error.stdout.startswith("{") else {}
 
     def is_healthy(self):
-        words = [self.kedge, "status", "--check", "--control-socket", self.socket]
+        """A series of faults kills a member so often that it rightly reports a crash loop, which does not count."""
+        words = [self.kedge, "status", "--check", "--output", "json", "--control-socket", self.socket]
         try:
-            return subprocess.run(words, capture_output=True, check=False, timeout=2).returncode == 0
+            done = subprocess.run(words, capture_output=True, check=False, timeout=2)
         except subprocess.TimeoutExpired:
             return False
+        problems = json.loads(done.stdout or "{}").get("problems", [])
+        alerts = {problem["alert"] for problem in problems if problem["severity"] != "info"}
+        return done.returncode == 0 or alerts == {"KedgeRestarting"}
 
     def role(self):
         return self.status().get("role", "")

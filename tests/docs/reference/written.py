@@ -48,4 +48,5 @@ def metric_names() -> Iterator[tuple[str, set[str]]]:
 def alerts():
     rules = "".join(path.read_text() for path in (ROOT / "deploy/prometheus").glob("*.rules.yaml"))
     named = set(re.findall(r"\bKedge[A-Z]\w+", (ROOT / "docs/alerts.md").read_text(encoding="utf-8")))
-    yield "alerts.md names exactly the alerts of deploy/prometheus", named ^ set(re.findall(r"alert: (\w+)", rules))
+    problems = re.findall(r'"(Kedge\w+)"', (ROOT / "shim/base/problem_table.h").read_text())
+    yield "alerts.md names exactly the alerts and problems", named ^ {*re.findall(r"alert: (\w+)", rules), *problems}

@@ -25,7 +25,8 @@ def serious(problems):
 
 
 def exported(server, metric):
-    return dict(re.findall(rf'^{metric}{{.*problem="(\w+)",severity="(critical|warning)"', get(server, "metrics"), re.M))
+    pattern = rf'^{metric}{{.*problem="(\w+)",severity="(critical|warning)"'
+    return dict(re.findall(pattern, get(server, "metrics"), re.M))
 
 
 def site_object(hub):
@@ -245,6 +246,16 @@ def long_reboot(site):
     agree(hub, of_site={"KedgePairAlone": WARNING})
 
 
+def new_site(site):
+    hub = new_hub(site, "hub")
+    eventually("the hub has read its list", lambda: "kedge_site_linked" in get(hub, "metrics"))
+    hub.invite(Member(site, "shop"))
+    eventually("the hub knows of the join", lambda: 'kedge_site_linked{site="shop"} 0' in get(hub, "metrics"))
+    require("the site has time to start", is_healthy(hub))
+    happens(lambda: alerts(hub), pause_s=2)
+    agree(hub, of_site={"KedgeSiteAway": WARNING})
+
+
 def nested_prefix(site, prefix):
     world = World(site, "own")
     keys = "/a/b", "/k8s/a", "/registry/configmaps/shop/a", prefix + "/masterleases/10.0.0.1"
@@ -280,7 +291,7 @@ def faulty_etcd(site):
 
 QUICK = """full_site:own dead_engine machine_finding:own stale_finding:own server_down:etcd crash_loop
     stop_ends_crash_loop nested_prefix:/k8s/shop absent_etcd""".split()
-LONG = """long_reboot full_site:etcd machine_finding:etcd stale_finding:etcd server_down:own follower_crash_loop
-    nested_prefix:/registry/tenants/shop faulty_etcd""".split()
+LONG = """long_reboot new_site full_site:etcd machine_finding:etcd stale_finding:etcd server_down:own
+    follower_crash_loop nested_prefix:/registry/tenants/shop faulty_etcd""".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK, parallel=9))
