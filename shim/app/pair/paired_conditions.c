@@ -369,8 +369,8 @@ static const struct incident_text {
 	 "The other member's database was lost, or rolled back to an older state.",
 	 "Find out why, and check that the data is complete." THEN_ACKNOWLEDGE},
 	{INCIDENT_WRITES_MISSING, OWN | PEER, CONDITION_WRITES_MISSING,
-	 "Acknowledged writes may be lost. The member that led last lost its data, and the pair"
-	 " continued with the other member's copy, which was not known to be in sync.",
+	 "Acknowledged writes may be lost. The member that led last lost data, and the pair"
+	 " continued with a database that is not known to have every write.",
 	 "Check the data that was written while the pair was degraded." THEN_ACKNOWLEDGE},
 	{INCIDENT_PEER_RESTORED, OWN, CONDITION_RESTORED,
 	 "The other member was restored from an older image, or replaced by a clone.",
