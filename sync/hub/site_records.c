@@ -6,6 +6,7 @@
 #include "sync/hub/hub.h"
 #include "sync/hub/record_storage.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -89,6 +90,7 @@ static void finish(struct site_records *records, struct waiting_update *waiting,
 		   const char *problem)
 {
 	list_remove(&waiting->node);
+	assert(records->waiting.next != &waiting->node);
 	if (waiting->update.done)
 		waiting->update.done(waiting->update.context, problem);
 	else
