@@ -76,7 +76,7 @@ part fleet_demo tests/fleet/demo.sh
 part fleet_demo_etcd env HUB=etcd tests/fleet/demo.sh
 part hub_many_sites tests/sync/hub/many_sites.sh "${HUB_SITES:-100}"
 part site_pages tests/cli/observe/sites.py build/kedge --long
-part site_pages_browser tests/cli/observe/sites_browser.py build/kedge
+part site_pages_browser bash -c 'deploy/deps.sh browser; exec tests/cli/observe/sites_browser.py build/kedge'
 part hub_mirrors tests/sync/hub/mirrors.sh 30
 part bench_tools tests/bench/selftest.sh
 part k3s tests/kube/k3s/run.sh

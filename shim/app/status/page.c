@@ -36,6 +36,9 @@ void page_put_troubles(struct html *html, const json_t *troubles)
 	html_raw(html, "<ul class=troubles>");
 	json_array_foreach(troubles, i, trouble)
 	{
+		/* The page of a site shows the notes of a machine only with its report. */
+		if (severity_of(trouble) == SEVERITY_INFO && text_of(trouble, "machine")[0])
+			continue;
 		html_format(html, "<li class=%s><strong>", severity_name(severity_of(trouble)));
 		html_prose(html, text_of(trouble, "says"));
 		html_raw(html, "</strong><span>");
@@ -68,11 +71,12 @@ static void put_verdict(struct html *html, const json_t *status)
 		html_format(html, "<p class=\"verdict %s\">Sync with the hub needs attention.</p>",
 			    bad ? "bad" : "warn");
 	else if (bad + warned)
-		html_format(
-			html,
-			"<p class=\"verdict %s\">This hub is healthy, but %zu %s attention.</p>",
-			bad ? "bad" : "warn", bad + warned,
-			bad + warned > 1 ? "sites need" : "site needs");
+		html_format(html,
+			    "<p class=\"verdict %s\">This hub %s, but"
+			    " <a href=\"./#list\">%zu %s attention</a>.</p>",
+			    bad ? "bad" : "warn",
+			    worst == SEVERITY_UNKNOWN ? "has no known problem" : "is healthy",
+			    bad + warned, bad + warned > 1 ? "sites need" : "site needs");
 	else if (worst == SEVERITY_UNKNOWN)
 		html_raw(html,
 			 "<p class=verdict>No problem is known, but a check has no result.</p>");

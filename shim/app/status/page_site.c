@@ -52,13 +52,21 @@ void page_put_lag(struct html *html, const json_t *site)
 	html_raw(html, " revisions</small>");
 }
 
+static bool is_placement_state(const char *key)
+{
+	return !strncmp(key, PLACEMENT_STATE_LABEL, strlen(PLACEMENT_STATE_LABEL));
+}
+
 static void put_label(struct html *html, const char *root, const char *key, const char *value)
 {
 	html_format(html, "<a class=label href=\"%s?q=", root);
 	html_url_part(html, key);
 	html_url_part(html, "=");
 	html_url_part(html, value);
-	html_within(html, "#list\">", key, "=");
+	if (is_placement_state(key))
+		html_within(html, "#list\">", key + strlen(PLACEMENT_STATE_LABEL), ": ");
+	else
+		html_within(html, "#list\">", key, "=");
 	html_within(html, "", value, "</a> ");
 }
 
@@ -72,10 +80,7 @@ void page_put_labels(struct html *html, const json_t *site, const char *root, si
 	for (int round = 0; round < 2; round++)
 		json_object_foreach(labels, key, value)
 		{
-			bool is_state =
-				!strncmp(key, PLACEMENT_STATE_LABEL, strlen(PLACEMENT_STATE_LABEL));
-
-			if (is_state == round && count++ < count_max)
+			if (is_placement_state(key) == round && count++ < count_max)
 				put_label(html, root, key, json_string_value(value));
 		}
 	if (count > count_max)
@@ -91,16 +96,19 @@ void page_put_labels_problem(struct html *html, const json_t *status)
 
 /* --- the page --------------------------------------------------------------------------------- */
 
-static bool has_current_report(const json_t *site)
+static bool has_current_reports(const json_t *site)
 {
-	const json_t *machines = json_object_get(site, "machines");
+	const json_t *machine;
+	size_t i, count = 0;
 
-	if (!json_is_true(json_object_get(site, "complete")))
-		return false;
-	for (size_t i = 0; i < json_array_size(machines); i++)
-		if (json_is_true(json_object_get(json_array_get(machines, i), "current")))
-			return true;
-	return false;
+	json_array_foreach(json_object_get(site, "machines"), i, machine)
+	{
+		if (json_is_true(json_object_get(machine, "current")))
+			count++;
+		else if (!json_is_true(json_object_get(machine, "superseded")))
+			return false;
+	}
+	return count && json_is_true(json_object_get(site, "complete"));
 }
 
 static void say_verdict(struct html *html, const char *class, const char *text)
@@ -122,8 +130,8 @@ static void put_verdict(struct html *html, const json_t *site)
 		say_verdict(html, "warn", "This site is disconnected, so its health is unknown.");
 	else if (worst == SEVERITY_UNKNOWN)
 		say_verdict(html, "", "No problem is known, but a check has no result.");
-	else if (!has_current_report(site))
-		say_verdict(html, "", "No problem is known, but no machine has a current report.");
+	else if (!has_current_reports(site))
+		say_verdict(html, "", "No problem is known, but a machine has no current report.");
 	else
 		say_verdict(html, "good", "This site is healthy.");
 }

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define LIST_BYTES_MAX (8 * MIB) /* long reports end a list early, which bounds its memory */
+#define LIST_BYTES_MAX (4 * MIB) /* long reports end a list early, which bounds its memory */
 
 /* The order of the list.  A site that has just disconnected has no problem yet. */
 enum site_rank {

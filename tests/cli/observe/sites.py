@@ -132,7 +132,7 @@ def order_and_filter(site):
     require("the JSON has as many sites as in 0.5.0", len(hub.listing()["sites"]) == 500)
     require("the links keep the filter", walk_html(hub, "/?q=name:a-+invited") == unused)
     for words, wanted in {
-        "A-599": ["a-599"], "7.2": ["york"], "version:7.2": ["york"], "name:7.2": [], "critical": ["zurich"],
+        "A-599": ["a-599"], "7.2.0": ["york"], "version:7.2.": ["york"], "name:7.2": [], "critical": ["zurich"],
         "north": ["york", "vienna", "a-599"], "region=north": ["york", "a-599"], " north  invited ": ["a-599"],
         "label:east": ["vienna"], "problem:differs": ["york"], "KedgeKubernetesDown": ["zurich"], "journalctl": [],
     }.items():
@@ -174,6 +174,9 @@ def site_pages(site):
         require(f"{query} is refused", hub.code("/?" + query) == 400)
     for query in "q=%ff%0a", "q=" + "%22" * 255, "other=%zz&q=&offset=":
         require(f"{query} is accepted", hub.code("/?" + query) == hub.code("/status.json?" + query) == 200)
+    policy = HTTP.open(hub.page + "/sites/away").headers["content-security-policy"]
+    require("the policy allows only the hub's own form",
+            policy.startswith("default-src 'none';") and "form-action 'self';" in policy)
     require("the page is read-only", hub.code("/sites/away", "POST") == 405)
 
 
@@ -214,6 +217,16 @@ def labels(site, kind="sqlite"):
     eventually("the warning ends by itself", lambda: "labels-problem" not in hub.listing())
 
 
+def large_rows(site):
+    hub, names = PageHub(site), [f"a-{number:03}" for number in range(300)]
+    hub.add(names)
+    for name in names:
+        label(hub, name, {f"key-{number}": "v" * 63 for number in range(200)})
+    eventually("the labels appear", lambda: "labels" in hub.details(names[-1]))
+    require("a large answer ends early", len(hub.names("")) < len(names))
+    require("every site is still reachable", walk_json(hub) == walk_html(hub, "/") == names)
+
+
 def stop_with_waiting_requests(site):
     hub, answers = PageHub(site), []
 
@@ -244,7 +257,7 @@ def hub_pair(site):
 
 
 QUICK = ["order_and_filter", "site_pages", "labels", "stop_with_waiting_requests"]
-LONG = ["labels:etcd", "hub_pair"]
+LONG = ["labels:etcd", "hub_pair", "large_rows"]
 
 if __name__ == "__main__":
     sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK))

@@ -28,6 +28,7 @@ ORDER = CRITICAL + [name for name in REPORTING if name not in CRITICAL] + CONNEC
 REGIONS = ["north", "east", "south", "west"]
 NAMES = "[...document.querySelectorAll('#sites tbody th a:first-child')].map((link) => link.textContent)"
 DOWN = finding("critical", "The Kubernetes API does not answer at 192.0.2.10:6443.")
+NO_FAILOVER = finding("warning", "keepalived is not running.", "Start it.", "KedgeFailoverBroken", "failover")
 NOTE = finding("info", "The Deployment shop/till has a local volume.", "Move its data to shared storage.",
                "KedgeWorkloadCannotFailOver", "workloads")
 
@@ -50,9 +51,9 @@ def populate(site, hub):
     token = hub.add(["berlin", *REPORTING, *UNUSED])
     for name in REPORTING:
         member = hub.join(token, name)
-        report(member, NOTE, *[DOWN] * (name in CRITICAL))
-    report(member, *[finding("warning", MARKUP + letter * 700, MARKUP, subject=letter) for letter in "ABCDEFGHIJKLMNOP"],
-           machine=MARKUP, version="W" * 64)
+        report(member, NOTE, DOWN if name in CRITICAL else NO_FAILOVER)
+    long_findings = [finding("warning", MARKUP + letter * 700, MARKUP, subject=letter) for letter in "ABCDEFGHIJKLMNOP"]
+    report(member, *long_findings, machine=MARKUP, version="W" * 64)
     berlin = hub.join(token, "berlin")
     berlin.start()
     report(berlin, DOWN, NOTE)
@@ -97,6 +98,8 @@ def check_layout(browser, hub):
                              min(1700, page.run("document.documentElement.scrollHeight")))
             wrong = look(page, f"{name}-{size}")
             require(f"the page fits: {wrong}", not wrong)
+            require("no column is cut off", page.run(
+                "[...document.querySelectorAll('.table')].every((one) => one.scrollWidth <= one.clientWidth)"))
             require("text from sites is no markup", not page.run("document.images.length"))
             page.ask("Page.close")
 
@@ -126,7 +129,7 @@ def check_without_script(browser, hub):
 def check_with_script(browser, hub, berlin):
     page = browser.open(hub.page + "/?offset=300", 390, 844)
     print(f"load in Chromium: {page.run('performance.getEntries()[0].domComplete'):.0f} ms")
-    type_filter(page, "version:7.2")
+    type_filter(page, "version:7.2.")
     eventually("typing searches all sites", lambda: page.run(NAMES) == ["berlin"])
     page.run("document.activeElement.setSelectionRange(3, 3)")
     state = "[document.activeElement.value, document.activeElement.selectionStart, scrollY]"
@@ -136,7 +139,7 @@ def check_with_script(browser, hub, berlin):
     require(f"the filter, cursor and position stay: {before}, {page.run(state)}",
             page.run(state) == before and page.run(NAMES) == ["berlin"])
     loads(page, lambda: page.ask("Page.reload"))
-    require("a reload keeps the filter", page.run("document.getElementById('filter').value") == "version:7.2")
+    require("a reload keeps the filter", page.run("document.getElementById('filter').value") == "version:7.2.")
     follow(page, "#sites tbody a")
     hub.must("site", "remove", "berlin")
     eventually("the page of a removed site says so",
