@@ -62,7 +62,7 @@ static bool in_problems(const struct site_summary *site, const char *word)
 	return false;
 }
 
-static bool matches_word(const struct site_summary *site, const char *word)
+static bool matches_word(const struct site_summary *site, char *word)
 {
 	static const struct {
 		const char *prefix;
@@ -76,6 +76,9 @@ static bool matches_word(const struct site_summary *site, const char *word)
 	for (size_t i = 0; i < count; i++)
 		if (!strncasecmp(word, fields[i].prefix, strlen(fields[i].prefix)))
 			return fields[i].has(site, word + strlen(fields[i].prefix));
+	/* The list shows a colon after the name of a machine or a Placement. */
+	if (word[strlen(word) - 1] == ':')
+		word[strlen(word) - 1] = 0;
 	for (size_t i = 0; i < count; i++)
 		if (fields[i].has(site, word))
 			return true;
@@ -85,7 +88,7 @@ static bool matches_word(const struct site_summary *site, const char *word)
 bool site_filter_matches(const char *filter, const struct site_summary *site)
 {
 	char words[PARAMETER_BYTES], *rest = words;
-	const char *word;
+	char *word;
 
 	snprintf(words, sizeof(words), "%s", filter);
 	while ((word = strsep(&rest, " \t")))

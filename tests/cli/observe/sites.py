@@ -135,6 +135,7 @@ def order_and_filter(site):
         "A-599": ["a-599"], "7.2.0": ["york"], "version:7.2.": ["york"], "name:7.2": [], "critical": ["zurich"],
         "north": ["york", "vienna", "a-599"], "region=north": ["york", "a-599"], " north  invited ": ["a-599"],
         "label:east": ["vienna"], "problem:differs": ["york"], "KedgeKubernetesDown": ["zurich"], "journalctl": [],
+        "first: stopped": ["zurich"],
     }.items():
         require(f"'{words}' finds {wanted}, not {hub.names(words)[:9]}", hub.names(words) == wanted)
     shows(hub, "/?q=york", "7.2.0", "region=north", "The token differs.", "2 sites need attention")
