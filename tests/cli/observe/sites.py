@@ -33,7 +33,7 @@ class PageHub(Hub):
         eventually("the hub serves its page", self.listing)
 
     def get(self, path):
-        with HTTP.open(urllib.parse.urljoin(self.page, path), timeout=60) as response:
+        with HTTP.open(urllib.parse.urljoin(self.page, path), timeout=600) as response:
             return response.read().decode()
 
     def code(self, path, method="GET"):

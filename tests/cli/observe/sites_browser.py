@@ -177,7 +177,8 @@ def measure(hub, berlin):
             print(f"replication while 24 clients search: {median_ms(replicate)}")
         finally:
             done.set()
-    require("all searches are answered", not any(client.exception() for client in clients))
+    errors = [client.exception() for client in clients]
+    require(f"all searches are answered: {errors}", not any(errors))
 
 
 def many_sites(site):
