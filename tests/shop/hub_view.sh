@@ -22,7 +22,7 @@ could_fail_over() { # NAME...
 	for name; do
 		on "$name" systemctl --quiet is-active keepalived && api_is_ready "$(address_of "$name")" &&
 			pair_in_sync "$name" >/dev/null || return
-		[ -z "$(on "$name" ip address show to "$VIRTUAL_IP")" ] || holders=$((holders + 1))
+		! shows inet on "$name" ip address show to "$VIRTUAL_IP" >/dev/null || holders=$((holders + 1))
 	done
 	[ $holders = 1 ]
 }
