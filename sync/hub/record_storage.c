@@ -38,6 +38,7 @@ struct record_storage {
 	int64_t revision;
 	int64_t group_revisions[RECORD_GROUPS];
 	json_t *reread[RECORD_GROUPS];
+	struct record_changes changes[RECORD_GROUPS]; /* If `since` is 0, `reread` is complete. */
 	enum err e;
 	char problem[STORE_PROBLEM_BYTES];
 };
@@ -171,12 +172,19 @@ static enum err load_key(void *context, const struct kv *kv, char *problem)
 	return ERR_OK;
 }
 
-static enum err reread_group(struct record_storage *storage, unsigned number)
+static enum err reread_group(struct record_storage *storage, unsigned number, int64_t since)
 {
+	struct record_changes *changes = &storage->changes[number];
 	json_t *group = json_object();
-	enum err e = shared_records_read(storage->client, number,
-					 (struct keys_taker){load_key, group}, storage->problem);
+	const struct keys_taker taker = {load_key, group};
+	enum err e;
 
+	changes->since = since;
+	if (since)
+		e = shared_records_read_changes(storage->client, number, taker, changes,
+						storage->problem);
+	else
+		e = shared_records_read(storage->client, number, taker, storage->problem);
 	if (e)
 		json_decref(group);
 	else
@@ -184,13 +192,28 @@ static enum err reread_group(struct record_storage *storage, unsigned number)
 	return e;
 }
 
+static void merge_changes(struct record_storage *storage, unsigned number)
+{
+	json_t *group = storage->groups[number];
+
+	/* The next poll reads the whole group if a record was deleted or is missing. */
+	if (json_object_update(group, storage->reread[number]) ||
+	    (int64_t)json_object_size(group) != storage->changes[number].group_size)
+		storage->group_revisions[number] = 0;
+	json_decref(storage->reread[number]);
+}
+
 static void adopt_groups(struct record_storage *storage)
 {
 	for (unsigned i = 0; i < RECORD_GROUPS; i++) {
 		if (!storage->reread[i])
 			continue;
-		json_decref(storage->groups[i]);
-		storage->groups[i] = storage->reread[i];
+		if (storage->changes[i].since) {
+			merge_changes(storage, i);
+		} else {
+			json_decref(storage->groups[i]);
+			storage->groups[i] = storage->reread[i];
+		}
 		storage->reread[i] = NULL;
 	}
 }
@@ -202,9 +225,13 @@ static void poll_groups(struct loop_job *job)
 	enum err e = shared_records_poll(storage->client, revisions, storage->problem);
 
 	for (unsigned i = 0; !e && i < RECORD_GROUPS; i++) {
-		if (revisions[i] == storage->group_revisions[i])
+		int64_t known = storage->group_revisions[i];
+
+		if (revisions[i] == known)
 			continue;
-		e = storage->daemon->is_stopping ? ERR_STOPPED : reread_group(storage, i);
+		e = storage->daemon->is_stopping
+			    ? ERR_STOPPED
+			    : reread_group(storage, i, known < revisions[i] ? known : 0);
 		if (!e)
 			storage->group_revisions[i] = revisions[i];
 	}
@@ -232,7 +259,8 @@ static void swap_key(struct loop_job *job)
 	storage->e = shared_records_swap(storage->client, storage->site,
 					 bytes_of_string(storage->text ? storage->text : ""),
 					 &storage->revision, storage->problem);
-	if (storage->e == ERR_AGAIN && reread_group(storage, shared_records_group(storage->site)))
+	if (storage->e == ERR_AGAIN &&
+	    reread_group(storage, shared_records_group(storage->site), 0))
 		storage->e = ERR_TIMEOUT;
 }
 

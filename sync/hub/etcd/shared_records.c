@@ -12,6 +12,7 @@
 
 #define RECORDS "/sites.hub/records/"
 #define GROUPS "/sites.hub/record-groups"
+#define CHANGES_MAX 16 /* records in one response, of up to 80 KiB each */
 #define PREFIX_BYTES (sizeof(RECORDS "00/") - 1)
 #define NAME_BYTES (sizeof(GROUPS "/00/") + ENROL_NAME_BYTES_MAX)
 
@@ -62,6 +63,27 @@ enum err shared_records_read(struct etcd_client *client, unsigned group, struct 
 
 	snprintf(prefix, sizeof(prefix), RECORDS "%02x/", group);
 	return keys_read(client, prefix, 0, &(struct keys_taker){strip_prefix, &taker}, problem);
+}
+
+enum err shared_records_read_changes(struct etcd_client *client, unsigned group,
+				     struct keys_taker taker, struct record_changes *changes,
+				     char problem[STORE_PROBLEM_BYTES])
+{
+	struct range_op op = {.min_mod_revision = changes->since + 1, .limit = CHANGES_MAX};
+	struct etcd_page page = {.capacity = 0};
+	char first[NAME_BYTES], end[NAME_BYTES];
+	enum err e;
+
+	snprintf(first, sizeof(first), RECORDS "%02x/", group);
+	snprintf(end, sizeof(end), RECORDS "%02x0", group);
+	op.key = bytes_of_string(first);
+	op.end = bytes_of_string(end);
+	e = etcd_range(client, &op, &page, problem) == STATUS_OK ? ERR_OK : ERR_TIMEOUT;
+	for (size_t i = 0; !e && i < page.result.kv_count; i++)
+		e = strip_prefix(&taker, &page.result.kvs[i], problem);
+	changes->group_size = page.result.more ? -1 : page.result.count;
+	etcd_page_fini(&page);
+	return e;
 }
 
 enum err shared_records_swap(struct etcd_client *client, const char *site, struct bytes value,

@@ -5,8 +5,8 @@
  *   /sites.hub/record-groups/GROUP  empty; written together with each record of the group
  *
  * GROUP is the CRC-32C of the site's name modulo 128, in two hexadecimal digits.  A hub polls the
- * keys of the groups, and reads only the groups whose revision differs.  That also reveals deleted
- * records and a restored etcd, and needs no history.
+ * keys of the groups, and reads the changes of the groups whose revision differs.  It reads a
+ * whole group if its size shows a deletion, or if its revision went back.  No history is needed.
  *
  * Threads: one at a time, and not the loop, because the calls wait for etcd. */
 #ifndef SYNC_HUB_ETCD_SHARED_RECORDS_H
@@ -24,6 +24,15 @@ enum err shared_records_poll(struct etcd_client *client, int64_t ret_revisions[R
 /* Passes each record of a group to the taker, with the site's name as the key. */
 enum err shared_records_read(struct etcd_client *client, unsigned group, struct keys_taker taker,
 			     char problem[STORE_PROBLEM_BYTES]);
+/* Does the same for the records that changed after `since`, with one request. */
+struct record_changes {
+	int64_t since;
+	int64_t group_size; /* Is set to the number of all records, or to -1 if too many changed. */
+};
+
+enum err shared_records_read_changes(struct etcd_client *client, unsigned group,
+				     struct keys_taker taker, struct record_changes *changes,
+				     char problem[STORE_PROBLEM_BYTES]);
 /* Writes a record, or deletes it if the value is empty.  AGAIN: its mod revision is no longer
  * *revision, which otherwise becomes that of the write. */
 enum err shared_records_swap(struct etcd_client *client, const char *site, struct bytes value,

@@ -226,6 +226,10 @@ def shared_etcd(site):
     etcd.call("kv/put", key=encode(RECORDS + key), value=encode('{"machines": [7'))
     first.expect("sent")
     eventually("a malformed record is replaced", lambda: causes(one) == causes(two) == {"first": []})
+    etcd.call("kv/deleterange", key=encode(RECORDS + key))
+    etcd.put("/sites.hub/record-groups/" + key.split("/")[0])
+    eventually("the hubs notice a deletion", lambda: causes(one) == causes(two) == {})
+    first.insist(finding("c"))
     two.must("site", "remove", "shop")
     eventually("the record is deleted", lambda: not values(etcd, RECORDS))
 
