@@ -50,10 +50,12 @@ measure_cpu() {
 
 # --- faults ---
 
-tag_image() { on "$1" ctr -n k8s.io images tag kedge.invalid/box:1 kedge.invalid/till:1; }
+tag_image() { on "$1" ctr -n k8s.io images tag --force kedge.invalid/box:1 kedge.invalid/till:1; }
 deploy_pinned() {
 	tag_image first && kube first apply --validate=false -f - <<-EOT
-		{apiVersion: v1, kind: List, items: [
+		apiVersion: v1
+		kind: List
+		items: [
 		 {apiVersion: v1, kind: PersistentVolume, metadata: {name: disk}, spec: {capacity: {storage: 1Gi},
 		  accessModes: [ReadWriteOnce], local: {path: /srv}, nodeAffinity: {required: {nodeSelectorTerms: [
 		   {matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [first]}]}]}}}},
@@ -62,7 +64,7 @@ deploy_pinned() {
 		 {apiVersion: v1, kind: Pod, metadata: {name: stock}, spec: {containers: [{name: a, image: "kedge.invalid/box:1"}],
 		  volumes: [{name: disk, persistentVolumeClaim: {claimName: disk}}]}},
 		 {apiVersion: v1, kind: Pod, metadata: {name: till}, spec: {nodeName: first,
-		  containers: [{name: a, image: "kedge.invalid/till:1"}]}}]}
+		  containers: [{name: a, image: "kedge.invalid/till:1"}]}}]
 	EOT
 }
 drop() { on "$1" nft -f - <<<"table inet fault { chain input { type filter hook input priority 0; $2 drop; }; }"; } # NAME MATCH
@@ -80,7 +82,7 @@ latent_faults() {
 	fires second KedgeFailoverBroken cordoned
 	fires first KedgeWorkloadCannotFailOver "default/till .*image"
 	fires first KedgeWorkloadCannotFailOver "default/stock .*volume"
-	verify "the hub's check fails" ends_with 1 on hub kedge status --check
+	verify "the hub's check fails" ends_with 1 KedgeVirtualIpBroken on hub kedge status --check
 	admit && kube first uncordon second && on first chmod 644 $KEDGE_DROP_IN && on second cp /root/token $token || return
 	clears "after the remedies, despite the notes"
 	tag_image second && kube first delete pod stock --wait=false
