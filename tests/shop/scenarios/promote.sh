@@ -21,6 +21,7 @@ await "the application is deployed" deploy_web a web 1 30100 || return
 verify "k3s starts on the second machine" start_k3s b || return
 await "its Node is ready" node_ready b || return
 await "the pair is in sync" pair_in_sync b || return
+await "the observer has seen a working shop" grep -q "works connected" "${work:?}/observed" || return
 
 verify "the second machine shuts down" shut_down b || return
 await "the first machine writes alone" mark a || return
