@@ -61,6 +61,8 @@ int https_request(const struct https_client *client, const char *target, struct 
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
 	context = SSL_CTX_new(TLS_client_method());
 	tls = context && load_files(context, client) ? SSL_new(context) : NULL;
+	if (client->before_handshake)
+		client->before_handshake();
 	status = tls && SSL_set_fd(tls, fd) == 1 ? exchange(tls, target, json, response) : 0;
 	if (!status)
 		*ret_why = explain(tls);

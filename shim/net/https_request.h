@@ -14,6 +14,8 @@ struct https_client {
 	const char *cert_file;
 	const char *key_file;
 	int wait_ms; /* for the connection, and for each read or write */
+	/* If set, runs after the files are loaded and before any data is exchanged. */
+	void (*before_handshake)(void);
 };
 
 /* Sends a POST request with `json`, or a GET request if that is empty.  Returns the HTTP status, or

@@ -62,6 +62,9 @@ ok "k0s has its own directory" finds '^warning: .*/var/lib/k0s/pki: ca.key;'
 ok "and its own settings" says '^ok: .* has the aescbc key' found
 echo schema | store /registry/flowschemas/exempt
 ok "a running cluster may keep its CA key elsewhere" is_quiet
+mv /etc/kubernetes/enc.yaml .
+ok "but it needs its encryption configuration" finds '^wrong: /etc/kubernetes/enc.yaml is missing'
+mv enc.yaml /etc/kubernetes/
 "$kedge" snapshot save backup.db --data-dir "$data" >out 2>err
 stop
 data=restored
@@ -142,6 +145,8 @@ settings 'kubelet-arg: [cloud-provider=]\nnode-external-ip:\n- 203.0.113.1'
 ok "an external address needs the cloud controller" finds '^warning: .*node-external-ip'
 settings 'node-ip: "203.0.113.7,2001:db8::7"'
 ok "a restored configuration has the old address" finds '^wrong: the node-ip of k3s is 203.0.113.7, which'
+settings 'token-file: /etc/lost-token'
+ok "a running k3s needs its token file" finds '^wrong: .*/etc/lost-token is missing or empty; .* to /etc/lost-token'
 settings 'node-ip: 127.0.0.1'
 ok "an address of this machine passes" is_quiet
 password_event() { # NODE RESULT

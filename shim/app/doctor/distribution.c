@@ -89,7 +89,7 @@ static void check_token(struct doctor *doctor, const struct k3s_server *k3s,
 			const struct cluster_facts *facts)
 {
 	enum k3s_token token = k3s ? k3s_token_match(k3s, facts->k3s_token_hash) : K3S_TOKEN_UNSET;
-	char path[HOST_VALUE_BYTES];
+	char path[HOST_VALUE_BYTES] = "";
 	char remedy[2 * HOST_VALUE_BYTES] =
 		"before you start the server, set `token` in its config.yaml to the content of the "
 		"cluster's server/token file";
@@ -108,6 +108,13 @@ static void check_token(struct doctor *doctor, const struct k3s_server *k3s,
 			     "the %s token does not match the stored bootstrap data, which has the "
 			     "cluster's CAs and encryption keys",
 			     k3s->program);
+	else if (k3s && facts->has_api_server && geteuid())
+		findings_say(doctor->findings, FINDING_UNKNOWN, SUBJECT, "run `sudo kedge doctor`",
+			     "this user cannot read the %s token", k3s->program);
+	else if (k3s && facts->has_api_server)
+		findings_say(doctor->findings, FINDING_WRONG, SUBJECT, remedy,
+			     "%s has no token, because %s is missing or empty", k3s->program,
+			     path[0] ? path : "its file server/token");
 	else if (!facts->has_api_server)
 		findings_say(
 			doctor->findings, FINDING_WARNING, SUBJECT, remedy,
@@ -173,6 +180,11 @@ static void check_key(struct doctor *doctor, const char *path, const struct clus
 
 static void check_keys(struct doctor *doctor, const char *path, const struct cluster_facts *facts)
 {
+	if (facts->has_api_server && access(path, F_OK) && errno == ENOENT) {
+		findings_say(doctor->findings, FINDING_WRONG, SUBJECT, RESTORE_KEYS,
+			     "%s is missing, so the API server would not start again", path);
+		return;
+	}
 	for (size_t i = 0; i < facts->key_count; i++)
 		check_key(doctor, path, &facts->keys[i]);
 }

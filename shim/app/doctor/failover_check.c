@@ -14,6 +14,8 @@
 #include <unistd.h>
 
 #define ELECTION_S 3 /* keepalived needs about 2 s to choose a holder */
+#define HOLDER_TIMEOUT_S 6
+#define NOBODY 65534
 #define WORKLOADS_TIMEOUT_S 10
 #define WORKLOADS_AGE_MAX_S 300
 
@@ -44,6 +46,43 @@ static bool is_unsettled(const struct virtual_ip_facts *facts)
 	return facts->is_held_elsewhere == (facts->is_held_here ? EVIDENCE_YES : EVIDENCE_NO);
 }
 
+/* The process has the key of the cluster's administrator, so it must not become the user kedge. */
+static void give_up_root(void)
+{
+	if (!service_user_become(&(struct service_user){.uid = NOBODY, .gid = NOBODY}))
+		_exit(1);
+}
+
+static int ask_in_child(void *api, int out_fd)
+{
+	char why[KUBE_API_WHY_BYTES];
+
+	kube_api_is_ready(api, why);
+	return dprintf(out_fd, "%s", why) < 0;
+}
+
+/* Any device in the network can answer at the virtual IP, so root does not talk to it. */
+static void ask_holder(const struct machine_survey *survey, const struct kube_api *api,
+		       const char *address, char why[KUBE_API_WHY_BYTES])
+{
+	struct buffer out = BUFFER_INIT(KUBE_API_WHY_BYTES);
+	struct kube_api holder = *api;
+	int result;
+
+	snprintf(holder.host, sizeof(holder.host), "%s", address);
+	holder.before_handshake = give_up_root;
+	result = bounded_run(HOLDER_TIMEOUT_S, ask_in_child, &holder, &out);
+	if (result == BOUNDED_TIMEOUT)
+		snprintf(why, KUBE_API_WHY_BYTES, "no response");
+	else if (result)
+		findings_say(survey->findings, FINDING_UNKNOWN, "virtual IP", NULL,
+			     "the process that checks the API at %s has failed", address);
+	else
+		snprintf(why, KUBE_API_WHY_BYTES, "%.*s", (int)out.size,
+			 (const char *)buffer_bytes(&out).data);
+	buffer_fini(&out);
+}
+
 static void check_virtual_ip(const struct machine_survey *survey, const struct kube_api *api,
 			     const char *address, const char *interface)
 {
@@ -64,7 +103,7 @@ static void check_virtual_ip(const struct machine_survey *survey, const struct k
 		address_probe(&facts);
 	}
 	if (api)
-		kube_api_is_ready(api, address, why);
+		ask_holder(survey, api, address, why);
 	virtual_ip_judge(&facts, survey->findings);
 }
 
@@ -82,14 +121,11 @@ static json_t *query_in_child(void *context)
 	struct workload_query *query = context;
 	const struct machine_survey *survey = query->survey;
 	json_t *pods, *volumes, *result = NULL;
-	char target[2 * HOST_VALUE_BYTES];
 	struct findings findings = {0};
 	struct rules *rules = NULL;
 
-	snprintf(target, sizeof(target),
-		 "/api/v1/pods?resourceVersion=0&fieldSelector=spec.nodeName=%s",
-		 query->facts.node_name);
-	pods = kube_api_get(query->api, target);
+	pods = kube_api_get(query->api,
+			    "/api/v1/pods?resourceVersion=0&fieldSelector=status.phase=Running");
 	volumes = kube_api_get(query->api, "/api/v1/persistentvolumes?resourceVersion=0");
 	if (!survey->config_errors && service_user_become(&survey->user))
 		rules = doctor_twin_rules(survey->config);
@@ -112,12 +148,25 @@ static json_t *query_workloads(void *query)
 	return bounded_json(WORKLOADS_TIMEOUT_S, query_in_child, query);
 }
 
-static void check_workloads(const struct machine_survey *survey, const struct kube_api *api,
-			    const json_t *nodes, const char *name)
+/* Returns the hub's list of the namespaces that replicate, "" for all, or NULL if it is unknown. */
+static const char *replicated_namespaces(const json_t *status)
 {
+	const json_t *hub = json_array_get(json_object_get(status, "peers"), 0);
+
+	return object_json_is(hub, "engine", "ready") && json_object_get(hub, "last-even")
+		       ? object_json_text(hub, "namespaces")
+		       : NULL;
+}
+
+static void check_workloads(const struct machine_survey *survey, const struct kube_api *api,
+			    const json_t *nodes)
+{
+	const char *namespaces = replicated_namespaces(survey->status);
 	struct workload_query query = {
-		survey, api, {.node_name = name, .nodes = nodes, .is_for_hub = survey->memory}};
-	char inputs[128];
+		survey,
+		api,
+		{.namespaces = namespaces, .nodes = nodes, .is_for_hub = survey->memory}};
+	char inputs[COVER_BYTES_MAX + 128];
 	const struct survey_step step = {"workloads", inputs, WORKLOADS_AGE_MAX_S, query_workloads,
 					 &query};
 	size_t image_count = 0;
@@ -126,7 +175,7 @@ static void check_workloads(const struct machine_survey *survey, const struct ku
 	for (size_t i = 0; i < json_array_size(nodes); i++)
 		image_count +=
 			json_array_size(object_json_at(json_array_get(nodes, i), "status.images"));
-	snprintf(inputs, sizeof(inputs), "%zu %s", image_count,
+	snprintf(inputs, sizeof(inputs), "%zu %s %s", image_count, namespaces ? namespaces : "?",
 		 object_json_text(json_object_get(survey->units, "kedge.service"), "InvocationID"));
 	found = survey_cached(survey->memory, &step, recorded_findings_now_s());
 	verdicts_decode(found, survey->findings);
@@ -165,8 +214,10 @@ static void check_node(const struct machine_survey *survey, const struct kube_ap
 		return;
 	node_judge(node, virtual_ip, is_foreign_address(node_tunnel_address(node)),
 		   survey->findings);
-	if (node && json_array_size(nodes) > 1)
-		check_workloads(survey, api, nodes, object_json_text(node, "metadata.name"));
+	/* The leader reports for both machines, because only it knows what replicates. */
+	if (json_array_size(nodes) > 1 &&
+	    !(survey->memory && object_json_is(survey->status, "pair-status.state", "follower")))
+		check_workloads(survey, api, nodes);
 }
 
 void failover_check(const struct machine_survey *survey, const struct kube_api *api,

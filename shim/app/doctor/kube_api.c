@@ -50,22 +50,22 @@ bool kube_api_of_other(struct kube_api *api)
 	return !access(K0S_KUBECONFIG, F_OK);
 }
 
-static int request(const struct kube_api *api, const char *host, const char *target,
-		   struct buffer *response, const char **ret_why)
+static int request(const struct kube_api *api, const char *target, struct buffer *response,
+		   const char **ret_why)
 {
 	char address[HOST_PORT_BYTES];
-	const struct https_client client = {address, api->ca_file, api->cert_file, api->key_file,
-					    WAIT_MS};
+	const struct https_client client = {address,	   api->ca_file, api->cert_file,
+					    api->key_file, WAIT_MS,	 api->before_handshake};
 
-	host_port_join(host, (unsigned)strtoul(api->port, NULL, 10), address, sizeof(address));
+	host_port_join(api->host, (unsigned)strtoul(api->port, NULL, 10), address, sizeof(address));
 	return https_request(&client, target, BYTES_LITERAL(""), response, ret_why);
 }
 
-bool kube_api_is_ready(const struct kube_api *api, const char *host, char why[KUBE_API_WHY_BYTES])
+bool kube_api_is_ready(const struct kube_api *api, char why[KUBE_API_WHY_BYTES])
 {
 	struct buffer response = BUFFER_INIT(MIB);
 	const char *cause = "";
-	int status = request(api, host, "/readyz", &response, &cause);
+	int status = request(api, "/readyz", &response, &cause);
 	struct bytes body = https_response_body(&response);
 
 	why[0] = 0;
@@ -83,7 +83,7 @@ json_t *kube_api_get(const struct kube_api *api, const char *target)
 {
 	struct buffer response = BUFFER_INIT(RESPONSE_BYTES_MAX);
 	const char *why;
-	int status = request(api, api->host, target, &response, &why);
+	int status = request(api, target, &response, &why);
 	struct bytes body = https_response_body(&response);
 	json_t *json = status == HTTP_OK ? json_loadb((const char *)body.data, body.size,
 						      JSON_ALLOW_NUL, NULL)

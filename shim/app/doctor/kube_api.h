@@ -19,6 +19,7 @@ struct kube_api {
 	char ca_file[K3S_PATH_BYTES];
 	char cert_file[K3S_PATH_BYTES];
 	char key_file[K3S_PATH_BYTES];
+	void (*before_handshake)(void); /* see https_request.h */
 };
 
 /* The files need not exist. */
@@ -26,8 +27,8 @@ void kube_api_of_k3s(const struct k3s_server *k3s, struct kube_api *api);
 /* Returns false unless this machine has a control plane of kubeadm or k0s. */
 bool kube_api_of_other(struct kube_api *api);
 
-/* Asks the server at `host` for /readyz.  `why` becomes "", or the cause of a failure. */
-bool kube_api_is_ready(const struct kube_api *api, const char *host, char why[KUBE_API_WHY_BYTES]);
+/* Asks the server for /readyz.  `why` becomes "", or the cause of a failure. */
+bool kube_api_is_ready(const struct kube_api *api, char why[KUBE_API_WHY_BYTES]);
 /* Returns the response, which the caller releases, or NULL. */
 json_t *kube_api_get(const struct kube_api *api, const char *target);
 

@@ -8,7 +8,8 @@
 #include <ctype.h>
 #include <string.h>
 
-/* A finding that has been reported stays so, even if its new cause has a longer grace period. */
+/* An entry has the start, whether the finding is reported, and whether it may miss one run.
+ * A finding that has been reported stays so, even if its new cause has a longer grace period. */
 static bool has_lasted(const struct lasting *lasting, const struct finding *finding)
 {
 	json_int_t since_s = lasting->now_s;
@@ -21,7 +22,9 @@ static bool has_lasted(const struct lasting *lasting, const struct finding *find
 	(void)json_unpack((json_t *)(entry ? entry : json_object_get(lasting->previous, key)),
 			  "[Ib]", &since_s, &is_reported);
 	is_reported |= lasting->now_s - since_s >= finding->grace_s;
-	json_object_set_new(lasting->since, key, json_pack("[Ib]", since_s, is_reported));
+	json_object_set_new(
+		lasting->since, key,
+		json_pack("[Ibb]", since_s, is_reported, finding->grace_s > GRACE_RESTART_S));
 	return is_reported;
 }
 
@@ -125,4 +128,42 @@ void lasting_add_problems(const struct lasting *lasting, const json_t *status, c
 		finding.grace_s = problem_grace_s(status, id);
 		add(lasting, &finding, severity, "server");
 	}
+}
+
+static bool has_finding(const json_t *reported, size_t count, const char *alert,
+			const char *subject)
+{
+	for (size_t i = 0; i < count; i++)
+		if (object_json_is(json_array_get(reported, i), "alert", alert) &&
+		    object_json_is(json_array_get(reported, i), "subject", subject))
+			return true;
+	return false;
+}
+
+bool lasting_finish(const struct lasting *lasting, bool has_status, const json_t *last_reported)
+{
+	size_t count = json_array_size(lasting->reported), i;
+	bool is_inconclusive =
+		!has_status && !has_finding(lasting->reported, count,
+					    problem_kinds[PROBLEM_SERVER_DOWN].name, "service");
+	const char *key;
+	json_t *old;
+
+	if (is_inconclusive)
+		json_object_update_missing(lasting->since, (json_t *)lasting->previous);
+	json_object_foreach((json_t *)lasting->previous, key, old)
+	{
+		if (!json_object_get(lasting->since, key) && json_is_true(json_array_get(old, 2)))
+			json_object_set_new(lasting->since, key,
+					    json_pack("[OOb]", json_array_get(old, 0),
+						      json_array_get(old, 1), false));
+	}
+	json_array_foreach(last_reported, i, old)
+	{
+		if (is_inconclusive &&
+		    !has_finding(lasting->reported, count, object_json_text(old, "alert"),
+				 object_json_text(old, "subject")))
+			json_array_append(lasting->reported, old);
+	}
+	return is_inconclusive;
 }

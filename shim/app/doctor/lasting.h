@@ -19,4 +19,9 @@ void lasting_add_findings(const struct lasting *lasting, const struct findings *
 void lasting_add_problems(const struct lasting *lasting, const json_t *status,
 			  const char *data_dir);
 
+/* Ends a run.  One good run does not restart a long grace period.  If the server has not responded
+ * but is not reported as down yet, the run is inconclusive: the findings in `last_reported` stay,
+ * and the result is true. */
+bool lasting_finish(const struct lasting *lasting, bool has_status, const json_t *last_reported);
+
 #endif

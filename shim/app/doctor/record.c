@@ -151,6 +151,8 @@ static json_t *make_report(struct machine_survey *survey, int64_t now_s)
 	json_t *result = bounded_json(CHECKS_TIMEOUT_S, check_in_child, survey), *report, *clean;
 	struct lasting lasting = {.now_s = now_s, .since = json_object(), .reported = json_array()};
 	const json_t *status = json_object_get(result, "status");
+	const json_t *pair = json_object_get(status, "pair-status");
+	json_t *last = recorded_findings_load(survey->config->data_dir);
 
 	json_object_update(survey->memory, json_object_get(result, "memory"));
 	verdicts_decode(json_object_get(result, "findings"), survey->findings);
@@ -163,16 +165,17 @@ static json_t *make_report(struct machine_survey *survey, int64_t now_s)
 	lasting.previous = json_object_get(survey->memory, "since");
 	lasting_add_findings(&lasting, survey->findings);
 	lasting_add_problems(&lasting, status, survey->config->data_dir);
-	if (!result) /* A run without results ends no grace period. */
-		json_object_update_missing(lasting.since, (json_t *)lasting.previous);
+	if (lasting_finish(&lasting, status, object_json_at(last, "report.findings")) && result)
+		pair = json_object_get(last, "report");
 	json_object_set_new(survey->memory, "since", lasting.since);
 	report = json_pack("{so sO* sO*}", "findings", lasting.reported, "waiting",
-			   object_json_at(status, "pair-status.waiting"), "promotion",
-			   object_json_at(status, "pair-status.promotion"));
+			   json_object_get(pair, "waiting"), "promotion",
+			   json_object_get(pair, "promotion"));
 	put_identity(survey->config->data_dir, report);
 	clean = machine_report_clean(report);
 	json_decref(report);
 	json_decref(result);
+	json_decref(last);
 	return clean;
 }
 

@@ -68,6 +68,9 @@ static struct outage_cause find_fault(const struct outage_facts *facts)
 			"free some memory, or raise the limit of kedge.service"};
 	if (facts->last_failure && facts->last_failure[0])
 		return (struct outage_cause){"its last run failed: ", facts->last_failure, SEE_LOG};
+	if (facts->file_error && facts->file_error[0] && !facts->has_process)
+		return (struct outage_cause){"it cannot use its ", facts->file_error,
+					     "correct that" THEN_START};
 	if (facts->unit == UNIT_FAILED || (facts->unit == UNIT_RESTARTING && !facts->has_process))
 		return (struct outage_cause){"systemd reports the result ",
 					     facts->result ? facts->result : "unknown", SEE_LOG};
@@ -93,6 +96,11 @@ void outage_judge(const struct outage_facts *facts, struct findings *findings)
 	else if (facts->has_process || facts->unit == UNIT_RUNNING)
 		findings_report(findings, VERDICT(SERVER_DOWN, "service", grace_s, SEE_LOG),
 				"kedge is running, but does not respond");
+	else if (facts->unit == UNIT_UNKNOWN)
+		findings_report(findings,
+				VERDICT(SERVER_DOWN, "service", grace_s,
+					"read the end of the server's log, and start the server"),
+				"kedge is stopped, or has failed to start");
 	else
 		findings_report(
 			findings,
@@ -142,7 +150,12 @@ static void copy_errors(const struct machine_survey *survey, const struct findin
 	char line[PUBLIC_TEXT_BYTES], text[PUBLIC_TEXT_BYTES];
 
 	for (size_t i = 0; i < from->count; i++) {
-		finding_line(&from->list[i], line, sizeof(line));
+		struct finding error = from->list[i];
+
+		/* Such a remedy is for a user who runs the doctor without enough privileges. */
+		if (error.mend && strstr(error.mend, "as root"))
+			error.mend = NULL;
+		finding_line(&error, line, sizeof(line));
 		if (from->list[i].level == FINDING_WRONG)
 			findings_report(to, kind, "%s", shown_text(survey, line, text));
 	}
@@ -165,9 +178,9 @@ static void locate_errors(const struct findings *errors, const struct finding *k
 static void check_config(const struct machine_survey *survey, bool is_writable,
 			 struct findings *findings)
 {
-	const struct finding *kind = VERDICT(CONFIGURATION_INVALID, "configuration", GRACE_CHANGE_S,
-					     "correct this before kedge restarts; `kedge doctor` "
-					     "on that machine has the details");
+	const struct finding *kind = VERDICT(
+		CONFIGURATION_INVALID, "configuration", GRACE_CHANGE_S,
+		"correct the configuration; `kedge doctor` on that machine has the details");
 	struct findings predicted = {0};
 
 	if (survey->config->file)
@@ -215,8 +228,7 @@ static json_t *inspect_as_user(void *context)
 			       (disk.f_files && !disk.f_favail));
 	has_process = check_files(survey, &files);
 	check_config(survey, has_disk && !is_read_only && !is_full, &config);
-	if (survey->is_service)
-		last_failure_load(failure);
+	last_failure_load(survey->units ? "/run/kedge" : getenv("RUNTIME_DIRECTORY"), failure);
 	result = json_pack("{sb sb sb so so so}", "read-only", is_read_only, "full", is_full,
 			   "process", has_process, "failure",
 			   out_json_text(bytes_of_string(shown_text(survey, failure, text))),
@@ -241,6 +253,8 @@ static void check_outage(const struct machine_survey *survey, const json_t *seen
 		.is_full = json_is_true(json_object_get(seen, "full")),
 		.config_error = object_json_text(json_array_get(json_object_get(seen, "config"), 0),
 						 "text"),
+		.file_error =
+			object_json_text(json_array_get(json_object_get(seen, "files"), 0), "text"),
 		.last_failure = object_json_text(seen, "failure"),
 	};
 

@@ -18,6 +18,7 @@ struct outage_facts {
 	bool is_read_only;
 	bool is_full;
 	const char *config_error;
+	const char *file_error;	  /* in the data directory */
 	const char *last_failure; /* in the server's own words */
 };
 

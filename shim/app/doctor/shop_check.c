@@ -78,10 +78,10 @@ static bool load_store(struct shop *shop)
 	ok = json_is_string(digits) &&
 	     OPENSSL_hexstr2buf_ex((uint8_t *)&shop->stored, sizeof(shop->stored), NULL,
 				   json_string_value(digits), 0);
-	if (!ok)
+	if (!ok && (shop->has_k3s || kube_api_of_other(&shop->api)))
 		findings_say(survey->findings, FINDING_UNKNOWN, "distribution", "run `kedge check`",
 			     "the token and the keys of Kubernetes were not checked, because the "
-			     "database could not be read in time");
+			     "database is damaged or too slow to read");
 	json_decref(digits);
 	return ok;
 }
@@ -221,8 +221,8 @@ static void check_kubernetes(struct shop *shop)
 		facts.has_credentials = EVIDENCE_YES;
 	else if (errno == ENOENT)
 		facts.has_credentials = EVIDENCE_NO;
-	shop->is_ready = facts.has_credentials == EVIDENCE_YES &&
-			 kube_api_is_ready(&shop->api, shop->api.host, why);
+	shop->is_ready =
+		facts.has_credentials == EVIDENCE_YES && kube_api_is_ready(&shop->api, why);
 	if (shop->is_ready)
 		facts.uses_store = list_nodes(shop);
 	/* A k3s that was configured by hand can have its endpoint in any script. */

@@ -59,8 +59,9 @@ static json_t *ask_as_user(void *context)
 	buffer_fini(&answer);
 	if (!status)
 		return NULL;
-	part = json_pack("{sO* sO* sO*}", "revision", json_object_get(status, "revision"),
-			 "problems", json_object_get(status, "problems"), "pair-status",
+	part = json_pack("{sO* sO* sO* sO*}", "peers", json_object_get(status, "peers"), "revision",
+			 json_object_get(status, "revision"), "problems",
+			 json_object_get(status, "problems"), "pair-status",
 			 json_object_get(status, "pair-status"));
 	json_decref(status);
 	return part;

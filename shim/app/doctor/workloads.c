@@ -66,7 +66,7 @@ static enum workload_obstacle judge_images(const struct workload_facts *facts, c
 		const json_t *node = json_array_get(facts->nodes, i);
 		const json_t *images = object_json_at(node, "status.images");
 
-		if (object_json_is(node, "metadata.name", facts->node_name))
+		if (object_json_is(node, "metadata.name", object_json_text(pod, "spec.nodeName")))
 			continue;
 		if (lists_images(images, object_json_at(pod, "spec.containers")) &&
 		    lists_images(images, object_json_at(pod, "spec.initContainers")))
@@ -111,7 +111,7 @@ static enum workload_obstacle judge_pod(const struct workload_facts *facts, cons
 		const json_t *volume = json_array_get(facts->volumes, i);
 
 		if (object_json_is(volume, "status.phase", "Bound") &&
-		    is_local(volume, facts->node_name) &&
+		    is_local(volume, object_json_text(pod, "spec.nodeName")) &&
 		    mounts(pod, object_json_at(volume, "spec.claimRef")))
 			return WORKLOAD_VOLUME;
 	}
@@ -138,11 +138,11 @@ static bool find_workload(const json_t *pod, struct workload *workload)
 	       !object_json_is(owner, "kind", "Node") && !object_json_is(owner, "kind", "Job");
 }
 
-static bool reaches_hub(const struct rules *rules, const char *kind, const char *namespace,
+static bool reaches_hub(const struct workload_facts *facts, const char *kind, const char *namespace,
 			const char *name)
 {
-	const struct rules_view view = {.rules = rules};
-	struct bytes registry = rules_registry(rules);
+	const struct rules_view view = {.rules = facts->rules};
+	struct bytes registry = rules_registry(facts->rules);
 	char key[NAME_BYTES], resource[64] = "";
 	struct rules_subject subject;
 	enum rules_flow flow;
@@ -153,16 +153,17 @@ static bool reaches_hub(const struct rules *rules, const char *kind, const char 
 		 resource, namespace, name);
 	rules_subject_of(&view, bytes_of_string(key), &subject);
 	flow = rules_flow(&subject, NULL);
-	return flow == FLOW_UP || flow == FLOW_BOTH;
+	return (flow == FLOW_UP || flow == FLOW_BOTH) &&
+	       rules_covers(facts->rules, bytes_of_string(facts->namespaces), bytes_of_string(key));
 }
 
 static bool may_name(const struct workload_facts *facts, const json_t *pod,
 		     const struct workload *workload)
 {
 	return !facts->is_for_hub ||
-	       (facts->rules &&
-		reaches_hub(facts->rules, workload->kind, workload->namespace, workload->name) &&
-		reaches_hub(facts->rules, "Pod", workload->namespace,
+	       (facts->rules && facts->namespaces &&
+		reaches_hub(facts, workload->kind, workload->namespace, workload->name) &&
+		reaches_hub(facts, "Pod", workload->namespace,
 			    object_json_text(pod, "metadata.name")));
 }
 
@@ -200,12 +201,11 @@ void workloads_judge(const struct workload_facts *facts, struct findings *findin
 		else if (!may_name(facts, pod, &workload) || named++ >= WORKLOAD_NOTES_MAX)
 			unnamed++;
 		else if (obstacle == WORKLOAD_VOLUME)
-			add_note(findings, label,
-				 ", because a local volume pins it to this machine",
+			add_note(findings, label, ", because a local volume pins it to one machine",
 				 "use replicated storage, or run a replica on each machine");
 		else
 			add_note(findings, label,
-				 " without its registry, because its image is only on this machine",
+				 " without its registry, because its image is only on one machine",
 				 "pull or import the image on the other machine");
 	}
 	if (unnamed)
@@ -219,6 +219,6 @@ void workloads_judge(const struct workload_facts *facts, struct findings *findin
 			     COUNTED(unknown, "workload"), LISTED_IMAGES_MAX);
 	if (!json_object_size(seen))
 		findings_say(findings, FINDING_OK, SUBJECT, NULL,
-			     "no missing image or local volume ties a workload to this machine");
+			     "no missing image or local volume ties a workload to one machine");
 	json_decref(seen);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* workloads.h - names the workloads on this machine that could not move to another node.
+/* workloads.h - names the workloads that could not move to another node.
  *
  * Pure.  Limits: WORKLOAD_NOTES_MAX workloads are named, and the others are counted. */
 #ifndef SHIM_APP_DOCTOR_WORKLOADS_H
@@ -11,15 +11,15 @@
 #define WORKLOAD_NOTES_MAX 10
 
 struct workload_facts {
-	const char *node_name;
-	/* Arrays of Kubernetes objects.  The Pods are those of this node. */
+	/* Arrays of Kubernetes objects. */
 	const json_t *nodes;
 	const json_t *pods;
 	const json_t *volumes;
-	/* A report for the hub names only workloads that replicate under `rules`, and none if
-	 * the rules are NULL. */
+	/* A report for the hub names only workloads that replicate under `rules` and the hub's
+	 * list of `namespaces` ("": all).  It names none if either is NULL. */
 	bool is_for_hub;
 	const struct rules *rules;
+	const char *namespaces;
 };
 
 void workloads_judge(const struct workload_facts *facts, struct findings *findings);

@@ -25,8 +25,11 @@ void last_failure_save(const char *cause)
 		unlink(path);
 }
 
-void last_failure_load(char ret_cause[PROBLEM_BYTES])
+void last_failure_load(const char *directory, char ret_cause[PROBLEM_BYTES])
 {
-	if (small_file_read("/run/kedge/" NAME, ret_cause, PROBLEM_BYTES) < 0)
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/" NAME, directory ? directory : "");
+	if (!directory || small_file_read(path, ret_cause, PROBLEM_BYTES) < 0)
 		ret_cause[0] = 0;
 }

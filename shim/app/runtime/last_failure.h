@@ -11,7 +11,7 @@
 
 /* NULL removes the cause.  Does nothing unless systemd has provided a runtime directory. */
 void last_failure_save(const char *cause);
-/* Reads the cause of the installed service, or "". */
-void last_failure_load(char ret_cause[PROBLEM_BYTES]);
+/* Reads the cause, or "", from a server's runtime directory, which may be NULL. */
+void last_failure_load(const char *directory, char ret_cause[PROBLEM_BYTES]);
 
 #endif

@@ -80,8 +80,8 @@ latent_faults() {
 	fires first KedgeConfigurationInvalid $KEDGE_DROP_IN
 	fires second KedgeKubernetesCannotRestart token
 	fires second KedgeFailoverBroken cordoned
-	fires first KedgeWorkloadCannotFailOver "default/till .*image"
-	fires first KedgeWorkloadCannotFailOver "default/stock .*volume"
+	fires "$(leader)" KedgeWorkloadCannotFailOver "default/till .*image"
+	fires "$(leader)" KedgeWorkloadCannotFailOver "default/stock .*volume"
 	verify "the hub's check fails" ends_with 1 KedgeVirtualIpBroken on hub kedge status --check
 	admit && kube first uncordon second && on first chmod 644 $KEDGE_DROP_IN && on second cp /root/token $token || return
 	clears "after the remedies, despite the notes"

@@ -56,6 +56,7 @@ static void an_outage_has_its_root_cause(void **state)
 		const char *summary, *word;
 	} rows[] = {
 		{{.unit = UNIT_STOPPED}, "ServerDown/15 ", "stopped"},
+		{{.file_error = "owner"}, "ServerDown/15 ", "owner"},
 		{{.unit = UNIT_STARTING}, "ServerDown/115 ", "starting"},
 		{{.unit = UNIT_RUNNING}, "ServerDown/15 ", "respond"},
 		{{.unit = UNIT_STARTING, .disk_hangs = true}, "ServerDown/15 ", "disk"},
@@ -203,10 +204,10 @@ static void a_node_takes_pods_and_their_traffic(void **state)
 	"{'metadata': {'name': 'web-5f-x', 'namespace': '" namespace "', " \
 	"'labels': {'pod-template-hash': '5f'}, " \
 	"'ownerReferences': [{'kind': '" owner "', 'name': 'web-5f'}]}, " \
-	"'status': {'phase': 'Running'}, 'spec': {" spec "}}"
+	"'status': {'phase': 'Running'}, 'spec': {'nodeName': 'a', " spec "}}"
 #define DAEMON \
 	"{'metadata': {'ownerReferences': [{'kind': 'DaemonSet'}]}, " \
-	"'status': {'phase': 'Running'}, 'spec': {" IMAGE("own") "}}"
+	"'status': {'phase': 'Running'}, 'spec': {" IMAGE("absent") "}}"
 #define IMAGE(name) "'containers': [{'image': '" name "'}]"
 #define CLAIM(name) "'volumes': [{'persistentVolumeClaim': {'claimName': '" name "'}}]"
 #define WEB(spec) POD("shop", "ReplicaSet", spec)
@@ -225,6 +226,7 @@ static void workloads_that_cannot_move_are_named_unless_they_are_local(void **st
 		{WEB(CLAIM("disk")), "note ", "volume"},
 		{WEB(CLAIM("nfs")), "", ""},
 		{POD("other", "ReplicaSet", CLAIM("disk")), "", ""},
+		{POD("other", "ReplicaSet", IMAGE("own")), "note ", "1 unlisted"},
 		{POD("private", "ReplicaSet", IMAGE("own")), "note ", "1 unlisted"},
 		{POD("hidden", "ReplicaSet", IMAGE("own")), "note ", "1 unlisted"},
 	};
@@ -239,7 +241,7 @@ static void workloads_that_cannot_move_are_named_unless_they_are_local(void **st
 	json_t *pods = json_array(),
 	       *images = json_object_get(json_object_get(json_array_get(nodes, 1), "status"),
 					 "images");
-	struct workload_facts facts = {"a", nodes, pods, volumes, true, NULL};
+	struct workload_facts facts = {nodes, pods, volumes, true, NULL, "shop,private,hidden"};
 	char problem[RULES_PROBLEM_BYTES] = "";
 	struct findings findings = {0};
 	struct rules *rules = NULL;

@@ -13,15 +13,17 @@
 
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
 
-static void a_finding_is_reported_when_it_has_lasted_without_a_break(void **state)
+static void a_finding_is_reported_when_it_has_lasted(void **state)
 {
 	static const struct {
 		int now_s;
-		int grace_s; /* -1: the run has no finding */
+		int grace_s; /* -1: the run has no finding; -2: nor does the server respond */
 		size_t reported;
-	} runs[] = {{0, 115, 0},   {100, 115, 0},  {125, -1, 0}, {150, 115, 0}, {250, 115, 0},
-		    {275, 115, 1}, {300, 1800, 1}, {325, -1, 0}, {350, 0, 1}};
-	json_t *previous = NULL;
+	} runs[] = {{0, 115, 0},   {100, -1, 0},  {125, -1, 0},	  {150, 115, 0}, {225, -1, 0},
+		    {250, 115, 0}, {275, 115, 1}, {300, 1800, 1}, {325, -2, 1},	 {350, -2, 1},
+		    {375, 115, 1}, {400, -1, 0},  {425, -1, 0},	  {450, 15, 0},	 {475, -1, 0},
+		    {500, 15, 0},  {525, 15, 1}};
+	json_t *previous = NULL, *last = NULL;
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(runs); i++) {
@@ -34,13 +36,16 @@ static void a_finding_is_reported_when_it_has_lasted_without_a_break(void **stat
 					VERDICT(KUBERNETES_DOWN, "api", runs[i].grace_s, NULL),
 					"cause %zu", i);
 		lasting_add_findings(&lasting, &findings);
+		lasting_finish(&lasting, runs[i].grace_s != -2, last);
 		assert_int_equal(json_array_size(lasting.reported), runs[i].reported);
 		findings_fini(&findings);
-		json_decref(lasting.reported);
+		json_decref(last);
+		last = lasting.reported;
 		json_decref(previous);
 		previous = lasting.since;
 	}
 	json_decref(previous);
+	json_decref(last);
 }
 
 static void only_the_own_problems_of_the_server_are_passed_on(void **state)
@@ -156,7 +161,7 @@ static void the_properties_of_a_unit_give_its_state(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_finding_is_reported_when_it_has_lasted_without_a_break),
+		cmocka_unit_test(a_finding_is_reported_when_it_has_lasted),
 		cmocka_unit_test(only_the_own_problems_of_the_server_are_passed_on),
 		cmocka_unit_test(a_public_text_has_no_keys_values_or_passwords),
 		cmocka_unit_test(an_expensive_step_runs_rarely_until_its_inputs_change),
