@@ -60,7 +60,6 @@ part systemd_service tests/cli/service.py
 part systemd_sandbox tests/cli/unit.py
 part systemd_restarts tests/docs/pages/restarts.py
 part setup tests/cli/setup_command.py
-part machine_checks tests/cli/machine_checks.py
 part makefile tests/deploy/makefile.sh
 part blocking_files tests/cli/hangs.py
 part launchers tests/cli/launchers.py

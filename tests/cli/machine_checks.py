@@ -90,6 +90,7 @@ def configuration(host):
     host.attempt("systemctl restart kedge")
     records(host, "KedgeServerDown", "kedge.yaml, line")
     record = run(host)
+    check("the cause is reported once", str(record).count("kedge.yaml, line") == 1, record)
     check("the record does not quote the file", "hunter2" not in str(record), record)
     check("it still leads the sender to the site's identity", record["data-dir"] == DATA, record)
     recovers(host, "sed -i 1d /etc/kedge/kedge.yaml")

@@ -23,8 +23,8 @@ MENTION = re.compile(r"\b(from|that|another|during|before|by|because|as|which|to
 # Requirements that the commands check themselves: an argument (""), or one of these flags.
 NEEDS_ONE_OF = {"join": ("", "--hub"), "pending approve": ("", "--all"), "pending reject": ("", "--all"),
                 "pair set": ("--witness", "--address"), "import": ("", "--endpoints"), "export": ("", "--endpoints")}
-# Flags of etcd, etcdctl, kube-apiserver, kubectl and unzstd.
-FOREIGN_FLAGS = {"--etcd-prefix", "--etcd-servers", "--no-password", "--keys-only", "--cascade", "--long"}
+# Flags of etcd, etcdctl, kube-apiserver, kubectl, systemctl and unzstd.
+FOREIGN_FLAGS = {"--etcd-prefix", "--etcd-servers", "--no-password", "--keys-only", "--cascade", "--long", "--now"}
 # Each of these must be reported.
 PLANTED = ["Run `kedge snapshot restore`.", "then run kedge fleet reset", "`kedge pending approve`",
            "`kedge status --sight X`",

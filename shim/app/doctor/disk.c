@@ -123,8 +123,9 @@ void doctor_disk(struct doctor *doctor)
 			     "an fsync did not finish within %d s", SYNCS_TIMEOUT_S);
 	else if (syncs.error || !syncs.count)
 		findings_say(doctor->findings, FINDING_WRONG, "disk",
-			     "run this command as root; if the error persists, free some disk "
-			     "space or check dmesg",
+			     geteuid() && syncs.error == EACCES
+				     ? "run this command as root"
+				     : "free some disk space, or check dmesg",
 			     "cannot write and fsync a test file in %s: %s", folder,
 			     strerror(syncs.error));
 	else
@@ -178,7 +179,8 @@ void doctor_space(struct doctor *doctor)
 
 	existing_folder(config->data_dir, folder, sizeof(folder));
 	if (statfs(folder, &found)) {
-		findings_say(doctor->findings, FINDING_WRONG, "space", "run this command as root",
+		findings_say(doctor->findings, FINDING_WRONG, "space",
+			     geteuid() ? "run this command as root" : "check dmesg",
 			     "cannot examine %s: %s", folder, strerror(errno));
 		return;
 	}

@@ -76,7 +76,9 @@ static void look_at_database(struct doctor *doctor, const char *path)
 
 	if (size < 0 && errno != ENOENT) {
 		findings_say(doctor->findings, FINDING_WRONG, "database",
-			     "run this command as root or as the owner of the file",
+			     errno == EACCES
+				     ? "run this command as root or as the owner of the file"
+				     : "run `kedge check`, and check the disk with dmesg",
 			     "cannot read %s: %s", path, strerror(errno));
 	} else if (size >= HEADER_BYTES && !application && has_wal(path)) {
 		return;
@@ -147,9 +149,12 @@ void doctor_folder(struct doctor *doctor)
 	doctor->owner = geteuid();
 	if (stat(data_dir, &folder)) {
 		bool is_new = errno == ENOENT;
+		const char *remedy = errno == EACCES
+					     ? "run this command as root or as the server's user"
+					     : "check the path, and check the disk with dmesg";
 
 		findings_say(doctor->findings, is_new ? FINDING_OK : FINDING_WRONG, SUBJECT,
-			     is_new ? NULL : "run this command as root or as the server's user",
+			     is_new ? NULL : remedy,
 			     is_new ? "%s does not exist yet; the first start creates it"
 				    : "cannot access %s",
 			     data_dir);

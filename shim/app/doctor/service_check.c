@@ -240,7 +240,7 @@ static json_t *inspect_as_user(void *context)
 
 /* --- the checks ------------------------------------------------------------------------------- */
 
-static void check_outage(const struct machine_survey *survey, const json_t *seen)
+static void check_outage(const struct machine_survey *survey, json_t *seen)
 {
 	const json_t *unit = json_object_get(survey->units, "kedge.service");
 	const struct outage_facts facts = {
@@ -261,6 +261,10 @@ static void check_outage(const struct machine_survey *survey, const json_t *seen
 	/* Without --record, doctor_server() has reported the outage, and only its cause is new. */
 	if (survey->memory || find_fault(&facts).text)
 		outage_judge(&facts, survey->findings);
+	/* A report does not repeat the cause of the outage as a second problem. */
+	if (survey->memory && find_fault(&facts).detail == facts.config_error &&
+	    facts.config_error[0])
+		json_array_remove(json_object_get(seen, "config"), 0);
 }
 
 static void check_timer(const struct machine_survey *survey)
@@ -298,14 +302,14 @@ void service_check(const struct machine_survey *survey)
 		return;
 	}
 	seen = bounded_json(INSPECT_TIMEOUT_S, inspect_as_user, (void *)survey);
-	verdicts_decode(json_object_get(seen, "config"), survey->findings);
-	verdicts_decode(json_object_get(seen, "files"), survey->findings);
 	if (!survey->status)
 		check_outage(survey, seen);
 	else if (!seen)
 		findings_say(survey->findings, FINDING_UNKNOWN, "service",
 			     "check the disk with `dmesg`",
 			     "the files of the service could not be read in time");
+	verdicts_decode(json_object_get(seen, "config"), survey->findings);
+	verdicts_decode(json_object_get(seen, "files"), survey->findings);
 	json_decref(seen);
 }
 
