@@ -252,6 +252,9 @@ static enum err replace(struct rebuild *rebuild)
 			 loss_texts[i].text, plan->outcome->kept + strlen(data_dir) + 1);
 		loss_note_add(data_dir, line);
 	}
+	if (!e && plan->options->hand_over && !plan->options->hand_over(plan->options->owner))
+		e = problem_say(rebuild->problem, ERR_STORAGE,
+				"the server could not use the new files");
 	return e ? e : install_replace(data_dir, rebuild->problem);
 }
 
@@ -339,7 +342,8 @@ enum err rebuild_database(const struct rebuild_options *options, struct check_re
 	*ret_outcome = (struct rebuild_outcome){0};
 	problem[0] = 0;
 	snprintf(rebuild.db_path, PATH_MAX, "%s/" STORE_DB_NAME, options->data_dir);
-	if (access(rebuild.db_path, R_OK | W_OK) && !is_lost(&rebuild))
+	if (access(rebuild.db_path, R_OK | W_OK) && !install_was_interrupted(options->data_dir) &&
+	    !is_lost(&rebuild))
 		return problem_say(problem, ERR_STORAGE,
 				   "cannot open %s for reading and writing. Pass the --data-dir "
 				   "that `kedge serve` uses",

@@ -81,6 +81,9 @@ struct rebuild_options {
 	enum err (*finish)(void *context, const struct rebuild *rebuild, struct conn *target,
 			   const struct rebuild_outcome *outcome, char problem[PROBLEM_BYTES]);
 	void *context;
+	/* Called when all new files exist, just before the replacement.  False ends the repair. */
+	bool (*hand_over)(const void *owner);
+	const void *owner;
 };
 
 /* The outcome is also set if a loss is not accepted.  Accepted losses are added to the loss note

@@ -77,8 +77,10 @@ static enum err open_database(struct store *store, struct conn *conn,
 {
 	struct store_identity identity;
 	bool fresh = false;
-	enum err e = datadir_check_writable(store->db_path, problem);
+	enum err e = ERR_OK;
 
+	if (!wal_has_repair_notice(store->db_path)) /* The notice can belong to root. */
+		e = datadir_check_writable(store->db_path, problem);
 	if (!e)
 		e = wal_check(store->db_path, problem);
 	if (!e)

@@ -3,6 +3,7 @@
 #include "shim/app/cli/verb.h"
 
 #include "shim/app/cli/activity.h"
+#include "shim/app/cli/ownership.h"
 #include "shim/app/repair/sync_recovery.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
@@ -97,12 +98,19 @@ int check_run(const struct invocation *call)
 
 /* --- kedge repair ----------------------------------------------------------------------------- */
 
+/* The server completes an interrupted replacement, so it must own the files by then. */
+static bool hand_over(const void *ownership)
+{
+	return ownership_restore(ownership);
+}
+
 static enum err repair(const struct invocation *call, const char *snapshot,
 		       struct examination *examination, struct rebuild_outcome *ret_outcome)
 {
 	const struct rebuild_donor donor = {.path = snapshot, .is_required = true};
 	const char *given_up[GIVEN_UP_MAX + 1] = {0};
 	bool accepts_loss = invocation_has(call, "--accept-loss");
+	struct ownership ownership;
 	struct rebuild_options options = {
 		.data_dir = call->location.data_dir,
 		.donors = &donor,
@@ -111,8 +119,11 @@ static enum err repair(const struct invocation *call, const char *snapshot,
 		.given_up = given_up,
 		.gives_up_all = accepts_loss,
 		.is_dry_run = invocation_has(call, "--dry-run"),
+		.hand_over = hand_over,
+		.owner = &ownership,
 	};
 
+	ownership_note(&ownership, options.data_dir);
 	invocation_list(call, "--give-up", given_up, GIVEN_UP_MAX);
 	sync_recovery_prepare(&options);
 	return repair_rebuild(&options, &examination->report, ret_outcome, examination->problem);

@@ -3,6 +3,7 @@
 """repair.py KEDGE [--long | SCENARIO...] : corruption is reported and repaired, and no advice or command loses data.
 """
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -10,7 +11,7 @@ import sys
 import time
 
 from lib import Date, doctor_errors, replacement_token
-from checks import eventually, happens, require
+from checks import Skipped, eventually, happens, require
 from machines import (KEDGE, PREFIX, TWIN, Ledger, Member, alerts, becomes_healthy, get, is_healthy, metric, run_all,
                       old_program, single, start_hub, status, values)
 from ports import free_address
@@ -85,6 +86,26 @@ def single_server(site):
     reports_only_its_disk(server)
     ledger.check(server)
     require("the corrupt database is kept", (server.directory / "kedge.db.repaired/kedge.db").exists())
+
+
+def repair_by_root_is_killed(site):
+    """The server runs as another user, and completes the replacement."""
+    if os.geteuid() or subprocess.run(["strace", "true"], capture_output=True).returncode:
+        raise Skipped("it needs root and strace")
+    server, ledger = single(site), Ledger()
+    ledger.write(server)
+    corrupt(server)
+    for directory in site.directory, site.directory.parent:
+        directory.chmod(0o711)
+    subprocess.run(["chown", "-R", "65534:65534", server.directory], check=True)
+    subprocess.run(["strace", "-f", "-P", server.directory / "kedge.db.new", "-e", "inject=/^rename:signal=KILL",
+                    KEDGE, "repair", "--accept-loss", "--data-dir", server.directory], capture_output=True)
+    require("the replacement was interrupted", (server.directory / "kedge.db").is_symlink())
+    server.program = shutil.copy(KEDGE, site.directory)
+    server.launcher = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
+    server.start()
+    del ledger.entries["key-7"]
+    ledger.check(server)
 
 
 def damage_goes_away(site):
@@ -526,6 +547,7 @@ LONG = """no_copy_is_intact:value:stop alone_with_a_lost_value member_repairs_it
     member_repairs_itself:leader:none both_corrupt:value only_copy_is_corrupt:acknowledge peer_has_an_old_release
     running_leader_loses_its_wal hub_is_a_pair promoted_member_overwrites_a_lost_value first_pages_are_lost:0
     site_loses_both_databases:promote site_loses_both_databases:restore peer_waits_for_a_rebuild
-    key_is_given_up_while_the_peer_runs:follower:stays key_is_given_up_while_the_peer_runs:leader:dies""".split()
+    key_is_given_up_while_the_peer_runs:follower:stays key_is_given_up_while_the_peer_runs:leader:dies
+    repair_by_root_is_killed""".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SCENARIOS))
