@@ -188,6 +188,20 @@ struct problem_list site_problems_of_health(const struct fleet_site *site)
 
 /* --- the reports of machines ------------------------------------------------------------------ */
 
+/* Silence does not show that a problem has ended.  After a week, the checks count as turned off. */
+static void add_silence(const json_t *report, struct problems *problems)
+{
+	int64_t received_s = json_integer_value(json_object_get(report, "received-ms")) / 1000;
+	struct problem problem = problem_of(PROBLEM_CHECKS_STALE, NULL);
+
+	problem.machine = machine_report_text(report, "machine");
+	if (!json_is_true(json_object_get(report, "superseded")) &&
+	    imaxabs(daemon_wall_s() - received_s) < 7 * DAY_S)
+		problems_report(problems, problem,
+				"The machine has stopped reporting, so the state of Kubernetes on "
+				"it is unknown.");
+}
+
 static void add_reports(const struct fleet *fleet, const struct fleet_site *site,
 			struct problems *problems)
 {
@@ -198,8 +212,11 @@ static void add_reports(const struct fleet *fleet, const struct fleet_site *site
 
 	json_array_foreach(reports, i, report)
 	{
-		if (!json_is_true(json_object_get(report, "current")))
+		if (!json_is_true(json_object_get(report, "current"))) {
+			if (site->is_linked)
+				add_silence(report, problems);
 			continue;
+		}
 		json_array_foreach(json_object_get(report, "findings"), k, finding)
 		{
 			struct problem problem = problem_from_json(finding);

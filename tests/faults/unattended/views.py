@@ -276,6 +276,19 @@ def absent_etcd(site):
     agree(hub)
 
 
+def silent_machine(site):
+    date = Date(site.directory)
+    site.launcher = date.launcher
+    world = World(site, "own")
+    world.record(KedgeKubernetesDown=CRITICAL)
+    world.send()
+    (world.checks / "findings.json").unlink()
+    date.shift(3600)
+    world.hubs_show({}, "Unknown")
+    date.shift(8 * 86400)
+    world.hubs_show({}, "True")
+
+
 def faulty_etcd(site):
     world = World(site, "etcd")
     alarm(world.etcd, "ACTIVATE")
@@ -292,6 +305,6 @@ def faulty_etcd(site):
 QUICK = """full_site:own dead_engine machine_finding:own stale_finding:own server_down:etcd crash_loop
     stop_ends_crash_loop nested_prefix:/k8s/shop absent_etcd""".split()
 LONG = """long_reboot new_site full_site:etcd machine_finding:etcd stale_finding:etcd server_down:own
-    follower_crash_loop nested_prefix:/registry/tenants/shop faulty_etcd""".split()
+    follower_crash_loop nested_prefix:/registry/tenants/shop faulty_etcd silent_machine""".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK, parallel=9))
