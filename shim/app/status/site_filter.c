@@ -85,14 +85,33 @@ static bool matches_word(const struct site_summary *site, char *word)
 	return false;
 }
 
+/* Like strsep(), but double quotes join words, and are removed. */
+static char *next_word(char **rest)
+{
+	char *word = *rest, *from = word, *to = word;
+	bool is_quoted = false;
+
+	for (; *from && (is_quoted || (*from != ' ' && *from != '\t')); from++) {
+		if (*from == '"')
+			is_quoted = !is_quoted;
+		else
+			*to++ = *from;
+	}
+	*rest = *from ? from + 1 : NULL;
+	*to = 0;
+	return word;
+}
+
 bool site_filter_matches(const char *filter, const struct site_summary *site)
 {
 	char words[PARAMETER_BYTES], *rest = words;
-	char *word;
 
 	snprintf(words, sizeof(words), "%s", filter);
-	while ((word = strsep(&rest, " \t")))
+	while (rest) {
+		char *word = next_word(&rest);
+
 		if (word[0] && !matches_word(site, word))
 			return false;
+	}
 	return true;
 }

@@ -125,7 +125,7 @@ def order_and_filter(site):
     report(vienna, finding("info", "A volume is local.", alert="KedgeWorkloadCannotFailOver"))
     for name, region in ("york", "north"), ("vienna", "north-east"), ("a-599", "north"):
         label(hub, name, {"region": region})
-    eventually("all sites are in sync", lambda: len(hub.names("state:sync")) == 4)
+    eventually("all sites are in sync", lambda: len(hub.names('state:"in sync"')) == 4)
     eventually("the labels appear", lambda: len(hub.names("region")) == 3)
     require("the pages have each site once, in order", walk_html(hub, "/") == joined + unused)
     require("so has the JSON", walk_json(hub) == joined + unused)
