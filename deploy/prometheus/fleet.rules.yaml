@@ -89,6 +89,8 @@ groups:
       # certificates of the control plane, so the site reports no date for them.
       - alert: KedgeSiteNeedsOperator
         expr: kedge_site_problem{problem!~"Kedge(DatabaseFull|DatabaseAlmostFull|DiskAlmostFull|DiskSlow|CertificateExpires|SiteAway|SiteNotRenewed|SiteHoldsChanges|LagGrowing|BreakerOpen|SyncStalled|SitesDiffer|ObjectTooLargeForEtcd)"} == 1 unless (kedge_site_problem{problem="KedgeControlPlaneCertificateExpires"} and on (job, instance, site) kedge_site_control_plane_certificate_expiry_timestamp_seconds > 0)
+          unless (kedge_site_problem{problem="KedgeEngineDead"} and on (job, instance, site) kedge_sync_engine_dead == 1)
+          unless (kedge_site_problem{problem="KedgeKeyTooLarge"} and on (job, instance, site) kedge_sync_too_large == 1)
         for: 15m
         labels: {severity: '{{ if eq $labels.severity "critical" }}critical{{ else }}warning{{ end }}'}
         annotations:
