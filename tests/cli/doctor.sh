@@ -127,5 +127,8 @@ kill -9 "$pid"
 wait "$pid" 2>/dev/null
 ok "a look with sqlite3 after a kill" [ "$(sqlite3 data/kedge.db 'SELECT count(*) FROM log')" = 1 ]
 ok "keeps no server from starting" start "$work/data"
+mkdir -m 700 stale && cp data/kedge.lock stale/
+doctor --data-dir "$work/stale"
+ok "a reused process ID is not taken for the server" says 'no server is running' out
 stop
 count_end

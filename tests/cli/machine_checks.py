@@ -79,6 +79,9 @@ def stopped(host):
 
 
 def configuration(host):
+    host.write("/etc/rancher/k3s/config.yaml", "node-label:\n\t- a=b\n")
+    records(host, "KedgeKubernetesCannotRestart", "config.yaml, line 2")
+    host.sh("rm /etc/rancher/k3s/config.yaml")
     host.write(DROP_IN, "log-level: warn\n")
     host.sh(f"chmod 600 {DROP_IN}")
     records(host, "KedgeConfigurationInvalid", DROP_IN)

@@ -102,7 +102,8 @@ static void check_virtual_ip(const struct machine_survey *survey, const struct k
 		sleep(ELECTION_S);
 		address_probe(&facts);
 	}
-	if (api)
+	/* Another timeout would delay the report about a server that is down. */
+	if (api && survey->status)
 		ask_holder(survey, api, address, why);
 	virtual_ip_judge(&facts, survey->findings);
 }
@@ -220,7 +221,7 @@ static void check_node(const struct machine_survey *survey, const struct kube_ap
 		check_workloads(survey, api, nodes);
 }
 
-void failover_check(const struct machine_survey *survey, const struct kube_api *api,
+void failover_check(const struct machine_survey *survey, const struct kube_api *api, bool is_ready,
 		    const json_t *nodes)
 {
 	char address[HOST_VALUE_BYTES] = "", interface[HOST_VALUE_BYTES];
@@ -229,7 +230,7 @@ void failover_check(const struct machine_survey *survey, const struct kube_api *
 		find_virtual_ip(address, interface);
 	if (address[0])
 		check_virtual_ip(survey, api, address, interface);
-	if (!api || (!address[0] && !json_object_get(survey->status, "pair-status")))
+	if (!is_ready || (!address[0] && !json_object_get(survey->status, "pair-status")))
 		return;
 	if (nodes)
 		check_node(survey, api, json_object_get(nodes, "items"), address);

@@ -8,9 +8,9 @@
 #include "shim/app/doctor/kube_api.h"
 #include "shim/app/doctor/survey.h"
 
-/* `api` is NULL unless the API server of this machine is ready.  `nodes` is its list of Nodes,
- * or NULL. */
-void failover_check(const struct machine_survey *survey, const struct kube_api *api,
+/* `api` is NULL without credentials.  `is_ready` is about the API server of this machine, and
+ * `nodes` is its list of Nodes, or NULL. */
+void failover_check(const struct machine_survey *survey, const struct kube_api *api, bool is_ready,
 		    const json_t *nodes);
 
 #endif

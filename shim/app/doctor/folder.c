@@ -9,6 +9,7 @@
 #include "shim/store/vfs/seal.h"
 #include "shim/store/wait_mark.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <pwd.h>
 #include <signal.h>
@@ -23,6 +24,27 @@
 #define FIRST_PAGE_BYTES_MAX 65536 /* of a first page, which has the tables' definitions */
 #define OUR_TABLE "CREATE TABLE log(rev INTEGER PRIMARY KEY"
 
+/* Whether the process is known not to have the file open. */
+static bool lacks_file(long pid, const char *path)
+{
+	const struct dirent *entry;
+	struct stat wanted, found;
+	char directory[64];
+	bool lacks = true;
+	DIR *files;
+
+	snprintf(directory, sizeof(directory), "/proc/%ld/fd", pid);
+	files = stat(path, &wanted) ? NULL : opendir(directory);
+	if (!files)
+		return false;
+	while (lacks && (entry = readdir(files)))
+		lacks = fstatat(dirfd(files), entry->d_name, &found, 0)
+				? errno == ENOENT
+				: found.st_ino != wanted.st_ino;
+	closedir(files);
+	return lacks;
+}
+
 /* The kernel lets a lock go when its process ends, the number in the file stays. */
 static pid_t running_server(const char *data_dir)
 {
@@ -31,7 +53,7 @@ static pid_t running_server(const char *data_dir)
 
 	snprintf(path, sizeof(path), "%s/%s", data_dir, STORE_LOCK_NAME);
 	pid = (long)small_file_number(path, "", 0);
-	if (pid <= 0)
+	if (pid <= 0 || lacks_file(pid, path))
 		return 0;
 	snprintf(path, sizeof(path), "/proc/%ld/comm", pid);
 	small_file_read(path, name, sizeof(name));

@@ -2,15 +2,19 @@
 #include "shim/app/doctor/k3s.h"
 
 #include "shim/base/slice.h"
+#include "shim/base/small_file.h"
 
 #include <ctype.h>
+#include <glob.h>
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
+#include <yaml.h>
 
 #define ETCD_DIR "/server/db/etcd"
 #define ETCD_DATABASE "/member/snap/db"
@@ -37,6 +41,47 @@ bool k3s_setting(const char *program, const char *name, char ret_value[HOST_VALU
 bool k3s_mentions(const char *word)
 {
 	return host_word_find(UNIT_FILES("k3s"), word) || host_word_find(CONFIG_FILES("k3s"), word);
+}
+
+/* Returns 0 if the first document is valid, or the file cannot be read whole. */
+static size_t find_invalid_line(const char *path)
+{
+	char text[HOST_FILE_BYTES];
+	yaml_document_t document;
+	yaml_parser_t parser;
+	struct stat file;
+	ssize_t size;
+	size_t line = 0;
+
+	if (stat(path, &file) || !S_ISREG(file.st_mode))
+		return 0;
+	size = small_file_read(path, text, sizeof(text));
+	if (size != file.st_size || !yaml_parser_initialize(&parser))
+		return 0;
+	yaml_parser_set_input_string(&parser, (const uint8_t *)text, (size_t)size);
+	if (yaml_parser_load(&parser, &document))
+		yaml_document_delete(&document);
+	else if (parser.error == YAML_SCANNER_ERROR || parser.error == YAML_PARSER_ERROR)
+		line = parser.problem_mark.line + 1;
+	yaml_parser_delete(&parser);
+	return line;
+}
+
+void k3s_find_syntax_error(const struct k3s_server *server, char ret_where[K3S_PATH_BYTES])
+{
+	glob_t files = {0};
+	char pattern[256];
+
+	snprintf(pattern, sizeof(pattern), CONFIG_FILES("%s"), server->program);
+	(void)glob(pattern, GLOB_BRACE, NULL, &files);
+	for (size_t i = 0; i < files.gl_pathc; i++) {
+		size_t line = find_invalid_line(files.gl_pathv[i]);
+
+		if (line)
+			snprintf(ret_where, K3S_PATH_BYTES, "%s, line %zu", files.gl_pathv[i],
+				 line);
+	}
+	globfree(&files);
 }
 
 static bool exists(const char *dir, const char *name)

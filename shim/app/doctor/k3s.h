@@ -30,6 +30,9 @@ bool k3s_has_endpoint(const struct k3s_server *server);
 /* Whether those files have this word; see host_word_find(). */
 bool k3s_mentions(const char *word);
 
+/* Writes "FILE, line N" if a configuration file is not valid YAML. */
+void k3s_find_syntax_error(const struct k3s_server *server, char ret_where[K3S_PATH_BYTES]);
+
 /* Whether the directory of an embedded etcd exists.  If so, the server ignores its endpoint. */
 bool k3s_embedded_etcd(const struct k3s_server *server, char ret_dir[PATH_MAX]);
 /* The same for an import: the directory that has `file` (may be NULL), or that of k3s_find(). */

@@ -9,6 +9,7 @@
 #include "shim/app/doctor/verdict.h"
 #include "shim/app/runtime/recorded_findings.h"
 #include "shim/base/slice.h"
+#include "shim/store/internal.h"
 #include "sync/object/object_json.h"
 
 #include <errno.h>
@@ -31,6 +32,7 @@ struct shop {
 	char inputs[256]; /* of the cached steps */
 	struct cluster_facts stored;
 	struct kube_api api;
+	bool has_credentials;
 	bool is_ready;
 	json_t *nodes;
 };
@@ -197,11 +199,13 @@ static void check_kubernetes(struct shop *shop)
 {
 	char why[KUBE_API_WHY_BYTES] = "it has not created its certificates",
 	     empty_file[K3S_PATH_BYTES] = "";
+	char syntax_error[K3S_PATH_BYTES] = "";
 	struct kubernetes_facts facts = {
 		.store_has_cluster = shop->stored.has_nodes,
 		.store_serves = survey_is_serving(shop->survey),
 		.api_error = why,
 		.empty_file = empty_file,
+		.syntax_error = syntax_error,
 	};
 
 	if (is_meant_for_k3s(shop)) {
@@ -213,6 +217,7 @@ static void check_kubernetes(struct shop *shop)
 			changed_s(shop, "db/state.db") || changed_s(shop, "db/etcd/member");
 		facts.lacks_endpoint = !k3s_has_endpoint(&shop->k3s);
 		find_empty_file(shop, empty_file);
+		k3s_find_syntax_error(&shop->k3s, syntax_error);
 	} else if (!shop->stored.has_api_server || !kube_api_of_other(&shop->api)) {
 		return;
 	}
@@ -221,8 +226,8 @@ static void check_kubernetes(struct shop *shop)
 		facts.has_credentials = EVIDENCE_YES;
 	else if (errno == ENOENT)
 		facts.has_credentials = EVIDENCE_NO;
-	shop->is_ready =
-		facts.has_credentials == EVIDENCE_YES && kube_api_is_ready(&shop->api, why);
+	shop->has_credentials = facts.has_credentials == EVIDENCE_YES;
+	shop->is_ready = shop->has_credentials && kube_api_is_ready(&shop->api, why);
 	if (shop->is_ready)
 		facts.uses_store = list_nodes(shop);
 	/* A k3s that was configured by hand can have its endpoint in any script. */
@@ -230,6 +235,16 @@ static void check_kubernetes(struct shop *shop)
 	    (!facts.has_own_database || facts.uses_store != EVIDENCE_NO))
 		facts.lacks_endpoint = false;
 	kubernetes_judge(&facts, shop->survey->findings);
+}
+
+/* Each start of the server writes its lock file. */
+static long long server_started_s(const char *data_dir)
+{
+	char path[PATH_MAX];
+	struct stat file;
+
+	snprintf(path, sizeof(path), "%s/" STORE_LOCK_NAME, data_dir);
+	return lstat(path, &file) ? 0 : (long long)file.st_mtime;
 }
 
 void shop_check(struct machine_survey *survey)
@@ -244,13 +259,13 @@ void shop_check(struct machine_survey *survey)
 		shop.k3s = k3s_server_of("k3s");
 	if (!strcmp(shop.k3s.program, "k3s"))
 		shop.k3s_unit = json_object_get(survey->units, "k3s.service");
-	snprintf(shop.inputs, sizeof(shop.inputs), "%s %lld %lld %lld",
-		 object_json_text(json_object_get(survey->units, "kedge.service"), "InvocationID"),
+	snprintf(shop.inputs, sizeof(shop.inputs), "%lld %lld %lld %lld",
+		 survey->status ? server_started_s(survey->config->data_dir) : 0,
 		 changed_s(&shop, "token"), changed_s(&shop, "tls"),
 		 changed_s(&shop, "tls/serving-kube-apiserver.crt"));
 	check_distribution(&shop);
 	check_certificates(&shop);
 	check_kubernetes(&shop);
-	failover_check(survey, shop.is_ready ? &shop.api : NULL, shop.nodes);
+	failover_check(survey, shop.has_credentials ? &shop.api : NULL, shop.is_ready, shop.nodes);
 	json_decref(shop.nodes);
 }

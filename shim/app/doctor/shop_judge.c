@@ -57,6 +57,12 @@ static void judge_restart(const struct kubernetes_facts *facts, struct findings 
 				VERDICT(KUBERNETES_CANNOT_RESTART, API, GRACE_CHANGE_S,
 					"run `systemctl unmask k3s` and `systemctl enable k3s`"),
 				"k3s.service is not enabled, so it would not start after a reboot");
+	if (is_set(facts->syntax_error))
+		findings_report(findings,
+				VERDICT(KUBERNETES_CANNOT_RESTART, "settings", GRACE_CHANGE_S,
+					"correct that file"),
+				"%s is not valid YAML, so %s cannot start", facts->syntax_error,
+				facts->service);
 	if (is_set(facts->empty_file))
 		findings_report(findings,
 				VERDICT(KUBERNETES_CANNOT_RESTART, "key files", GRACE_CHANGE_S,
@@ -209,7 +215,7 @@ void virtual_ip_judge(const struct virtual_ip_facts *facts, struct findings *fin
 				VERDICT(KUBERNETES_DOWN, API, GRACE_BOOT_S,
 					"check k3s, keepalived and the firewall on the machine "
 					"that holds the address"),
-				"the Kubernetes API works on this machine, but not at the virtual "
+				"the Kubernetes API fails at the virtual "
 				"IP %s: %s",
 				facts->address, facts->api_error);
 }

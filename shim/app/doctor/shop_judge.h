@@ -19,7 +19,8 @@ struct kubernetes_facts {
 	enum evidence has_credentials; /* which it creates at its first start */
 	bool lacks_endpoint;
 	bool has_own_database;
-	const char *empty_file; /* a certificate or a key */
+	const char *empty_file;	  /* a certificate or a key */
+	const char *syntax_error; /* its file and line */
 	bool store_has_cluster;
 	bool store_serves;
 	const char *api_error;
@@ -41,7 +42,7 @@ struct virtual_ip_facts {
 	bool has_own_address; /* on that interface, in the network of the virtual IP */
 	bool is_held_here;
 	enum evidence is_held_elsewhere;
-	const char *api_error; /* at the virtual IP, while this machine's API server is ready */
+	const char *api_error; /* at the virtual IP */
 };
 
 void virtual_ip_judge(const struct virtual_ip_facts *facts, struct findings *findings);

@@ -100,7 +100,7 @@ bad_start() {
 	verify "that is critical" shows "CertificateExpires critical" reported
 	fires first KedgeFailoverBroken keepalived
 	fires second KedgeFailoverBroken tunnel
-	fires first KedgeKubernetesDown "not at the virtual IP"
+	fires first KedgeKubernetesDown "fails at the virtual IP"
 	on first sh -ec 'nft delete table inet fault; systemctl enable --now keepalived' &&
 		on second sh -ec "rm $short; systemctl stop keepalived; systemctl daemon-reload; systemctl restart k3s" || return
 	await "the tunnel ends at the machine's address" omits tunnel reported
