@@ -115,6 +115,7 @@ reinstallation() {
 		on first systemctl --no-block restart k3s && reset_k3s && on second rm -r /etc/rancher/k3s && start_k3s second || return
 	fires second KedgeKubernetesUsesOtherStore reinstallation
 	fires first KedgeKubernetesDown "keeps exiting"
+	fires first KedgeKubernetesDown "fails at the virtual IP"
 	on first rm $K3S_DROP_INS/70-wrong.yaml && reset_k3s || return
 	verify "the runbook returns k3s to kedge" on second sh -ec 'kedge setup k3s; timeout 300 systemctl start k3s'
 	clears "when both k3s servers are back"
