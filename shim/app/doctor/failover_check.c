@@ -15,6 +15,7 @@
 
 #define ELECTION_S 3 /* keepalived needs about 2 s to choose a holder */
 #define HOLDER_TIMEOUT_S 6
+#define KEEPALIVED_CONF "/etc/keepalived/keepalived.conf"
 #define NOBODY 65534
 #define WORKLOADS_TIMEOUT_S 10
 #define WORKLOADS_AGE_MAX_S 300
@@ -26,9 +27,8 @@ static void find_virtual_ip(char ret_address[HOST_VALUE_BYTES],
 			    char ret_interface[HOST_VALUE_BYTES])
 {
 	char text[HOST_FILE_BYTES], configured[HOST_VALUE_BYTES] = "";
-	const char *instance = host_file_read("/etc/keepalived/keepalived.conf", text)
-				       ? strstr(text, "vrrp_instance api ")
-				       : NULL;
+	const char *instance =
+		host_file_read(KEEPALIVED_CONF, text) ? strstr(text, "vrrp_instance api ") : NULL;
 	const char *list = instance ? strstr(instance, "virtual_ipaddress") : NULL;
 
 	if (!list || sscanf(list, "virtual_ipaddress { %15[0-9.]", configured) != 1 ||
@@ -106,6 +106,53 @@ static void check_virtual_ip(const struct machine_survey *survey, const struct k
 	if (api && survey->status)
 		ask_holder(survey, api, address, why);
 	virtual_ip_judge(&facts, survey->findings);
+}
+
+/* If this check fails although the API server is ready, the address would not move here. */
+static void check_tracking_script(struct findings *findings)
+{
+	static const char *const words[] = {CURL, "-fsk",     "-m",	      "2", "--noproxy",
+					    "*",  "--config", API_CHECK_FILE, NULL};
+	struct buffer out = BUFFER_INIT(KUBE_API_WHY_BYTES);
+	char text[HOST_FILE_BYTES];
+
+	if (host_file_read(KEEPALIVED_CONF, text) && strstr(text, API_CHECK_FILE) &&
+	    bounded_command(HOLDER_TIMEOUT_S, words, &out))
+		findings_report(
+			findings,
+			VERDICT(FAILOVER_BROKEN, "keepalived", GRACE_BOOT_S,
+				"install curl, and restore " API_CHECK_FILE
+				", for example by repeating `kedge setup k3s`"),
+			"the virtual IP would not move to this machine, because keepalived's check "
+			"of the API server fails although that server is ready");
+	buffer_fini(&out);
+}
+
+/* A machine cannot see that its own firewall blocks clients, so each one tests the other. */
+static void check_other_api(const struct machine_survey *survey, const struct kube_api *api,
+			    const json_t *nodes)
+{
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		const json_t *node = json_array_get(nodes, i);
+		const char *address = node_internal_address(node);
+		char why[KUBE_API_WHY_BYTES] = "";
+
+		if (!json_object_get(object_json_at(node, "metadata.labels"),
+				     "node-role.kubernetes.io/control-plane") ||
+		    !object_json_is(object_json_condition(node, "Ready"), "status", "True") ||
+		    !is_foreign_address(address))
+			continue;
+		ask_holder(survey, api, address, why);
+		if (why[0])
+			findings_report(survey->findings,
+					VERDICT(FAILOVER_BROKEN, "other machine", GRACE_BOOT_S,
+						"allow the port of the API server in the firewall "
+						"of that machine, and run `kedge doctor` there"),
+					"clients could not use the other machine, because its "
+					"Kubernetes API fails from this one: %s",
+					why);
+		return;
+	}
 }
 
 /* --- the Node and its workloads --------------------------------------------------------------- */
@@ -232,6 +279,10 @@ void failover_check(const struct machine_survey *survey, const struct kube_api *
 		check_virtual_ip(survey, api, address, interface);
 	if (!is_ready || (!address[0] && !json_object_get(survey->status, "pair-status")))
 		return;
+	if (address[0]) {
+		check_tracking_script(survey->findings);
+		check_other_api(survey, api, json_object_get(nodes, "items"));
+	}
 	if (nodes)
 		check_node(survey, api, json_object_get(nodes, "items"), address);
 	else

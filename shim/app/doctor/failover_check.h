@@ -8,6 +8,10 @@
 #include "shim/app/doctor/kube_api.h"
 #include "shim/app/doctor/survey.h"
 
+/* keepalived checks the local API server with these files. */
+#define CURL "/usr/bin/curl"
+#define API_CHECK_FILE "/etc/keepalived/api.curl"
+
 /* `api` is NULL without credentials.  `is_ready` is about the API server of this machine, and
  * `nodes` is its list of Nodes, or NULL. */
 void failover_check(const struct machine_survey *survey, const struct kube_api *api, bool is_ready,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/setup/virtual_ip.h"
 
+#include "shim/app/doctor/failover_check.h"
 #include "shim/app/doctor/k3s.h"
 #include "shim/app/doctor/k3s_node.h"
 
@@ -10,8 +11,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define CURL "/usr/bin/curl"
-#define API_CHECK_FILE "/etc/keepalived/api.curl"
 #define API_PORT 6443
 #define ROUTER_ID_MAX 255U
 

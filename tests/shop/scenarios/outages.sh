@@ -5,6 +5,7 @@
 # shellcheck source=tests/shop/scenarios/tutorial.sh
 . "$here/scenarios/tutorial.sh" || return
 FAULT_S=200
+BLOCK=(INPUT -i eth0 -p tcp --dport 6443 -j DROP)
 
 is_quiet() { prints works shop_state && prints connected hub_view; }
 on_both() { on first "$@" && on second "$@"; }
@@ -15,10 +16,15 @@ await "the shop works after the reboot" is_quiet || return
 sleep $FAULT_S
 verify "the hub has shown no problem since the set-up began" prints_nothing alerts_since 0
 
-verify "keepalived stops on one machine" on second systemctl stop keepalived
+verify "keepalived loses a file on the second machine" on second rm /etc/keepalived/api.curl
+verify "a firewall blocks its API server" on second iptables -I "${BLOCK[@]}"
 sleep $FAULT_S
 verify "the shop could not fail over" prints no-failover shop_state
-verify "keepalived starts" on second systemctl start keepalived
+for cause in firewall api.curl; do
+	verify "the hub names $cause" shows "$cause" on hub kedge doctor --site berlin
+done
+verify "the firewall is opened" on second iptables -D "${BLOCK[@]}"
+verify "the set-up is repeated" on second kedge setup k3s
 
 verify "k3s stops on both machines" on_both systemctl stop k3s
 sleep $FAULT_S
