@@ -30,6 +30,10 @@ while IFS='|' read -r _ from to _; do
 		done
 	done
 done <<<"$rows"
+# These machines have only stand-ins for k3s and keepalived, which the regular checks would rightly report after a minute.
+# The tests start kedge-check.service themselves, and tests/shop runs the timer.
+mkdir -p /etc/systemd/system/kedge-check.timer.d
+printf '[Timer]\nOnActiveSec=\nOnActiveSec=1d\n' >/etc/systemd/system/kedge-check.timer.d/test.conf
 systemd-sysusers
 systemd-tmpfiles --create kedge.conf
 systemctl daemon-reload
