@@ -39,6 +39,7 @@ static void a_site_reports_at_once_that_it_begins_or_ceases_to_hold_changes(void
 	daemon.options.health = count_report;
 	daemon.options.health_context = &reports;
 	list_init(&daemon.sites);
+	list_init(&daemon.missing);
 	list_init(&site.conns);
 	list_init(&site.histories);
 	list_append(&daemon.sites, &entry.node);
