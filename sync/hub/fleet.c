@@ -265,6 +265,7 @@ static void tell(struct fleet *fleet, bool is_time)
 	    health.nospace_alarm == fleet->told_full)
 		return;
 	fleet->told_full = health.nospace_alarm;
+	fleet->health_reports++;
 	list_for_each (node, &fleet->daemon->sites) {
 		const struct sync_site *site = container_of(node, struct daemon_site, node)->site;
 

@@ -72,6 +72,7 @@ struct fleet {
 	struct fleet_site *sites; /* by name */
 	size_t count;
 	unsigned ticks;
+	unsigned health_reports;
 	int64_t told_full;	/* a hub's own alarm, as its sites know it */
 	bool told_held;		/* whether a site holds changes, as its hub knows it */
 	uint32_t told_problems; /* a digest of what a site has told its hub; 0: no problem */

@@ -12,10 +12,10 @@
 
 #include <cmocka.h>
 
-static void count_report(void *reports, struct health *ret_health)
+static void get_health(void *context, struct health *ret_health)
 {
 	(void)ret_health;
-	++*(int *)reports;
+	(void)context;
 }
 
 /* Fleet delivery shows a site as held for as long as the hub believes that it holds changes. */
@@ -31,13 +31,11 @@ static void a_site_reports_at_once_that_it_begins_or_ceases_to_hold_changes(void
 	static struct sync_site site = {.engine = &engine};
 	static struct daemon_site entry = {.site = &site};
 	static struct hub_etcd etcd;
-	static int reports;
 	struct fleet fleet = {.daemon = &daemon, .etcd = &etcd};
 
 	(void)state;
 	daemon.is_hub = true; /* so that nothing asks for refusals; it has no list of sites */
-	daemon.options.health = count_report;
-	daemon.options.health_context = &reports;
+	daemon.options.health = get_health;
 	list_init(&daemon.sites);
 	list_init(&daemon.missing);
 	list_init(&site.conns);
@@ -46,7 +44,7 @@ static void a_site_reports_at_once_that_it_begins_or_ceases_to_hold_changes(void
 	for (size_t i = 0; i < sizeof(ticks) / sizeof(*ticks); i++) {
 		site.counters.conflicts.held = ticks[i].held;
 		fleet_tick(&fleet);
-		assert_int_equal(reports, ticks[i].reports);
+		assert_int_equal(fleet.health_reports, ticks[i].reports);
 	}
 	fleet_fini(&fleet);
 }
