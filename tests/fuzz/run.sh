@@ -122,8 +122,8 @@ if [ $mode = keep ]; then
 	exit
 fi
 [ -n "$fresh" ] && for name in "${targets[@]}"; do rm -rf "${work:?}/$name"; done
-printf '%s\n' "${targets[@]}" | xargs -P "$jobs" -I{} "$0" --one --seconds "$seconds" {} >$work/report
-cat $work/report
-failed=$(grep -c ': FAILED' $work/report)
+printf '%s\n' "${targets[@]}" | xargs -P "$jobs" -I{} "$0" --one --seconds "$seconds" {} >$work/summary.txt
+cat $work/summary.txt
+failed=$(grep -c ': FAILED' $work/summary.txt)
 echo "$((${#targets[@]} - failed)) passed, $failed failed"
 [ "$failed" -eq 0 ]
