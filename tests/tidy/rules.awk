@@ -10,7 +10,8 @@ BEGIN {
 	      " shim/pair sync sync/causal sync/codec sync/object sync/reconcile sync/merge sync/message sync/rules sync/ledger" \
 	      " sync/engine sync/query sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/fleet" \
 	      " sync/access sync/host sync/hub/etcd sync/hub sync/service" \
-	      " shim/app/config shim/app/runtime shim/app/cli shim/app/status shim/app/client shim/app/doctor" \
+	      " shim/app/config shim/app/runtime shim/app/cli shim/app/status shim/app/client" \
+	      " shim/app/machine shim/app/doctor" \
 	      " shim/app/migrate shim/app/pair shim/app/repair shim/app/serve shim/app/twin shim/app/fleet shim/app/get" \
 	      " shim/app/setup shim/app/commands shim/app", modules)
 	for (i in modules)

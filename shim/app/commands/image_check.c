@@ -3,7 +3,7 @@
 
 #include "shim/app/cli/location.h"
 #include "shim/app/commands/join_token.h"
-#include "shim/app/doctor/k3s.h"
+#include "shim/app/machine/k3s.h"
 #include "shim/app/setup/machine_plan.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"

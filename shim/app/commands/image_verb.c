@@ -4,7 +4,7 @@
 
 #include "shim/app/cli/location.h"
 #include "shim/app/commands/image_check.h"
-#include "shim/app/doctor/systemctl.h"
+#include "shim/app/machine/systemctl.h"
 #include "shim/app/runtime/control.h"
 #include "shim/app/runtime/crash_loop.h"
 #include "shim/base/exit.h"

@@ -2,7 +2,7 @@
 /* migrate_verb.c - `kedge import` and `kedge export`. */
 #include "shim/app/cli/verb.h"
 
-#include "shim/app/doctor/k3s.h"
+#include "shim/app/machine/k3s.h"
 #include "shim/app/migrate/export_backup.h"
 #include "shim/app/migrate/export_preview.h"
 #include "shim/app/migrate/import.h"

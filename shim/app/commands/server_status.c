@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/commands/server_status.h"
 
-#include "shim/app/doctor/bounded.h"
+#include "shim/app/machine/bounded.h"
 #include "shim/app/runtime/control.h"
 
 #define STATUS_TIMEOUT_S 3

@@ -3,8 +3,8 @@
  *
  * What goes in is named one by one: texts of this program and of the system that hold neither keys
  * nor values.  Files of the data folder are listed, never read. */
-#include "shim/app/doctor/bounded.h"
 #include "shim/app/doctor/doctor.h"
+#include "shim/app/machine/bounded.h"
 
 #include "shim/app/config/url_list.h"
 #include "shim/app/runtime/control_address.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* certificates.c - whether the server can read its certificates, and clients will take them. */
-#include "shim/app/doctor/bounded.h"
 #include "shim/app/doctor/doctor.h"
+#include "shim/app/machine/bounded.h"
 #include "shim/base/plural.h"
 
 #include "shim/app/config/url_list.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/doctor/cluster_facts.h"
 
-#include "shim/app/doctor/bounded.h"
+#include "shim/app/machine/bounded.h"
 #include "shim/base/slice.h"
 #include "shim/snapshot/live.h"
 #include "sync/codec/value.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* disk.c - how long a sync takes, how much room there is, and whether the file system is fit. */
-#include "shim/app/doctor/bounded.h"
 #include "shim/app/doctor/doctor.h"
+#include "shim/app/machine/bounded.h"
 
 #include "shim/app/doctor/problem_findings.h"
 #include "shim/base/clock.h"

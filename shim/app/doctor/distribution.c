@@ -2,9 +2,9 @@
 #include "shim/app/doctor/distribution.h"
 
 #include "shim/app/doctor/encryption_config.h"
-#include "shim/app/doctor/k3s.h"
 #include "shim/app/doctor/k3s_node.h"
 #include "shim/app/doctor/verdict.h"
+#include "shim/app/machine/k3s.h"
 #include "shim/base/plural.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/doctor/encryption_config.h"
 
-#include "shim/app/doctor/host_settings.h"
+#include "shim/app/machine/host_settings.h"
 
 #include <openssl/evp.h>
 #include <stdio.h>

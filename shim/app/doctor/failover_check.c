@@ -2,11 +2,11 @@
 #include "shim/app/doctor/failover_check.h"
 
 #include "shim/app/doctor/address_probe.h"
-#include "shim/app/doctor/bounded.h"
 #include "shim/app/doctor/doctor.h"
 #include "shim/app/doctor/k3s_node.h"
 #include "shim/app/doctor/verdict.h"
 #include "shim/app/doctor/workloads.h"
+#include "shim/app/machine/bounded.h"
 #include "shim/app/runtime/recorded_findings.h"
 #include "sync/object/object_json.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/doctor/k3s_node.h"
 
-#include "shim/app/doctor/k3s.h"
+#include "shim/app/machine/k3s.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>

@@ -13,7 +13,7 @@
 
 #include "shim/app/config/findings.h"
 #include "shim/app/doctor/cluster_facts.h"
-#include "shim/app/doctor/host_settings.h"
+#include "shim/app/machine/host_settings.h"
 
 #define K3S_KUBELET_ADDRESS_SETTING "kubelet-arg+: [\"cloud-provider=\"]"
 

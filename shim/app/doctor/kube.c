@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* kube.c - certificates of the Kubernetes control plane that end soon. */
-#include "shim/app/doctor/bounded.h"
 #include "shim/app/doctor/doctor.h"
+#include "shim/app/machine/bounded.h"
 #include "shim/base/plural.h"
 #include "shim/base/problem_table.h"
 

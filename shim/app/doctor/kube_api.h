@@ -6,7 +6,7 @@
 #ifndef SHIM_APP_DOCTOR_KUBE_API_H
 #define SHIM_APP_DOCTOR_KUBE_API_H
 
-#include "shim/app/doctor/k3s.h"
+#include "shim/app/machine/k3s.h"
 
 #include <jansson.h>
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* machine.c - the date, file descriptors, the SQLite library, and whether the server answers. */
-#include "shim/app/doctor/bounded.h"
 #include "shim/app/doctor/doctor.h"
 #include "shim/app/doctor/pair.h"
 #include "shim/app/doctor/problem_findings.h"
+#include "shim/app/machine/bounded.h"
 #include "shim/base/plural.h"
 #include "shim/base/small_file.h"
 #include "shim/store/db/conn.h"

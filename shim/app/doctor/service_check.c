@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/doctor/service_check.h"
 
-#include "shim/app/doctor/bounded.h"
 #include "shim/app/doctor/doctor.h"
 #include "shim/app/doctor/public_text.h"
 #include "shim/app/doctor/verdict.h"
+#include "shim/app/machine/bounded.h"
 #include "shim/app/runtime/last_failure.h"
 #include "shim/base/exit.h"
 #include "shim/base/limits.h"

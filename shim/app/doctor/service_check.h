@@ -6,7 +6,7 @@
 #define SHIM_APP_DOCTOR_SERVICE_CHECK_H
 
 #include "shim/app/doctor/survey.h"
-#include "shim/app/doctor/systemctl.h"
+#include "shim/app/machine/systemctl.h"
 
 /* A text is NULL or empty if there is none. */
 struct outage_facts {

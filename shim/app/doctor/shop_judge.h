@@ -6,7 +6,7 @@
 #define SHIM_APP_DOCTOR_SHOP_JUDGE_H
 
 #include "shim/app/config/findings.h"
-#include "shim/app/doctor/systemctl.h"
+#include "shim/app/machine/systemctl.h"
 
 enum evidence { EVIDENCE_UNKNOWN, EVIDENCE_NO, EVIDENCE_YES };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sites.c - checks the route from a site to each of its hubs, and a hub's own port for sites. */
-#include "shim/app/doctor/bounded.h"
 #include "shim/app/doctor/doctor.h"
+#include "shim/app/machine/bounded.h"
 #include "shim/base/plural.h"
 
 #include "shim/app/cli/location.h"

@@ -2,8 +2,8 @@
 #include "shim/app/doctor/survey.h"
 
 #include "shim/app/cli/location.h"
-#include "shim/app/doctor/bounded.h"
-#include "shim/app/doctor/systemctl.h"
+#include "shim/app/machine/bounded.h"
+#include "shim/app/machine/systemctl.h"
 #include "shim/app/runtime/control.h"
 #include "sync/object/object_json.h"
 

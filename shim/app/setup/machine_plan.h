@@ -5,7 +5,7 @@
 #ifndef SHIM_APP_SETUP_MACHINE_PLAN_H
 #define SHIM_APP_SETUP_MACHINE_PLAN_H
 
-#include "shim/app/doctor/k3s.h"
+#include "shim/app/machine/k3s.h"
 #include "shim/app/setup/site_options.h"
 #include "shim/app/setup/virtual_ip.h"
 #include "shim/pair/state.h"

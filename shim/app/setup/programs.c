@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/setup/programs.h"
 
-#include "shim/app/doctor/systemctl.h"
+#include "shim/app/machine/systemctl.h"
 #include "shim/base/clock.h"
 #include "shim/base/small_file.h"
 

@@ -2,7 +2,7 @@
 #include "shim/app/setup/setup.h"
 
 #include "shim/app/cli/verb.h"
-#include "shim/app/doctor/systemctl.h"
+#include "shim/app/machine/systemctl.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
 #include "shim/base/plain.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* setup_hub.c - `kedge setup hub`: makes the service a hub, and starts the fleet API server. */
-#include "shim/app/doctor/host_settings.h"
+#include "shim/app/machine/host_settings.h"
 #include "shim/app/setup/managed_files.h"
 #include "shim/app/setup/nightly_snapshots.h"
 #include "shim/app/setup/programs.h"

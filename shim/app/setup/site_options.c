@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/setup/site_options.h"
 
-#include "shim/app/doctor/host_settings.h"
-#include "shim/app/doctor/k3s.h"
+#include "shim/app/machine/host_settings.h"
+#include "shim/app/machine/k3s.h"
 #include "shim/base/plain.h"
 #include "shim/output/out.h"
 

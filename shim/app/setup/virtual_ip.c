@@ -2,8 +2,8 @@
 #include "shim/app/setup/virtual_ip.h"
 
 #include "shim/app/doctor/failover_check.h"
-#include "shim/app/doctor/k3s.h"
 #include "shim/app/doctor/k3s_node.h"
+#include "shim/app/machine/k3s.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

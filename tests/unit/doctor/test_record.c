@@ -2,8 +2,8 @@
 #include "shim/app/doctor/lasting.h"
 #include "shim/app/doctor/public_text.h"
 #include "shim/app/doctor/survey.h"
-#include "shim/app/doctor/systemctl.h"
 #include "shim/app/doctor/verdict.h"
+#include "shim/app/machine/systemctl.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,10 +2,10 @@
 /* k3s.h - the k3s or RKE2 server on this machine.  RKE2 uses the datastore code of k3s.
  *
  * Ownership: results are values.  Threads: any. */
-#ifndef SHIM_APP_DOCTOR_K3S_H
-#define SHIM_APP_DOCTOR_K3S_H
+#ifndef SHIM_APP_MACHINE_K3S_H
+#define SHIM_APP_MACHINE_K3S_H
 
-#include "shim/app/doctor/host_settings.h"
+#include "shim/app/machine/host_settings.h"
 
 #include <limits.h>
 

@@ -7,8 +7,8 @@
  * Ownership: the caller owns all buffers.  Threads: any.
  * Errors: a file that cannot be read, or is not a regular file, has no settings.
  * Limits: a longer file or value is cut off. */
-#ifndef SHIM_APP_DOCTOR_HOST_SETTINGS_H
-#define SHIM_APP_DOCTOR_HOST_SETTINGS_H
+#ifndef SHIM_APP_MACHINE_HOST_SETTINGS_H
+#define SHIM_APP_MACHINE_HOST_SETTINGS_H
 
 #include <stdbool.h>
 

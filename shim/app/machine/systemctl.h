@@ -2,8 +2,8 @@
 /* systemctl.h - controls the units of the installed package.
  *
  * Threads: the caller must be the only one. */
-#ifndef SHIM_APP_DOCTOR_SYSTEMCTL_H
-#define SHIM_APP_DOCTOR_SYSTEMCTL_H
+#ifndef SHIM_APP_MACHINE_SYSTEMCTL_H
+#define SHIM_APP_MACHINE_SYSTEMCTL_H
 
 #include "shim/base/problem.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/doctor/bounded.h"
+#include "shim/app/machine/bounded.h"
 
 #include "shim/base/clock.h"
 #include "shim/base/stream.h"

@@ -3,8 +3,8 @@
  * of its own that is given up after a while.
  *
  * Threads: the caller must be the only one. */
-#ifndef SHIM_APP_DOCTOR_BOUNDED_H
-#define SHIM_APP_DOCTOR_BOUNDED_H
+#ifndef SHIM_APP_MACHINE_BOUNDED_H
+#define SHIM_APP_MACHINE_BOUNDED_H
 
 #include "shim/base/buffer.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/doctor/host_settings.h"
+#include "shim/app/machine/host_settings.h"
 
 #include "shim/base/small_file.h"
 

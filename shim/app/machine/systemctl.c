@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/doctor/systemctl.h"
+#include "shim/app/machine/systemctl.h"
 
-#include "shim/app/doctor/bounded.h"
-#include "shim/app/doctor/host_settings.h"
+#include "shim/app/machine/bounded.h"
+#include "shim/app/machine/host_settings.h"
 #include "shim/base/slice.h"
 #include "sync/object/object_json.h"
 

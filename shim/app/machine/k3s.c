@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/doctor/k3s.h"
+#include "shim/app/machine/k3s.h"
 
 #include "shim/base/slice.h"
 #include "shim/base/small_file.h"
