@@ -3,6 +3,7 @@
 
 #include "shim/app/doctor/k3s_node.h"
 #include "shim/app/doctor/survey.h"
+#include "shim/app/setup/k3s_network.h"
 #include "shim/base/small_file.h"
 #include "shim/base/user_path.h"
 
@@ -95,16 +96,9 @@ bool k3s_runs_with(const struct managed_files *files)
 /* --- files ------------------------------------------------------------------------------------ */
 
 /* A key that ends with "+" appends to the list of the files that k3s has read before. */
-static void describe_pair(struct setup *setup, const struct machine_plan *plan,
-			  struct managed_file *file)
+static void describe_pair(struct setup *setup, struct managed_file *file)
 {
-	char value[HOST_VALUE_BYTES];
-
-	/* k3s must not choose the virtual IP as the address of the node. */
-	if (!k3s_setting("k3s", "node-ip", value) || host_setting_find(DROP_IN, "node-ip", value))
-		managed_file_print(file, "node-ip: %s\n", plan->ip.own_address);
 	managed_file_print(file,
-			   "tls-san+: [%s]\n"
 			   "kube-apiserver-arg+:\n"
 			   "  - default-unreachable-toleration-seconds=%d\n"
 			   "kube-scheduler-arg+:\n" LEADER_LEASE
@@ -112,7 +106,7 @@ static void describe_pair(struct setup *setup, const struct machine_plan *plan,
 			   "kube-controller-manager-arg+:\n" LEADER_LEASE
 			   "  - node-monitor-grace-period=%ds\n"
 			   "  - node-monitor-period=1s\n",
-			   plan->ip.address, TOLERATION_S, GRACE_S);
+			   TOLERATION_S, GRACE_S);
 	setup_say(setup, SETUP_CHOICES,
 		  "Kubernetes replaces the Pods of a machine that has been silent for %d s, "
 		  "instead of about six minutes. A slow reboot therefore moves them too. Pods of "
@@ -183,8 +177,10 @@ bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 		managed_file_print(file, K3S_KUBELET_ADDRESS_SETTING "\n");
 	if (plan->uses_token_file)
 		managed_file_print(file, "token-file: " K3S_TOKEN_FILE "\n");
+	if (!k3s_network_describe(setup, plan, file, unit))
+		return false;
 	if (plan->options.virtual_ip)
-		describe_pair(setup, plan, file);
+		describe_pair(setup, file);
 	else
 		describe_no_elections(setup, file, unit);
 	return describe_pod_access(plan, files);
