@@ -83,6 +83,10 @@ const char *config_flag(enum config_option option);
 void config_text(const struct config *config, enum config_option option, char *text,
 		 size_t text_bytes);
 
+/* Calls fn with each NAME=value that systemd would take from an environment file. */
+void config_each_variable(struct bytes text, void (*fn)(void *context, const char *assignment),
+			  void *context);
+
 /* For the log of a server that starts: warnings, and options that have no effect. */
 void config_say_warnings(const struct config *config, const struct findings *findings);
 void config_print_help(void);

@@ -302,6 +302,24 @@ bool config_is_variables(struct bytes text)
 	return is_variables;
 }
 
+void config_each_variable(struct bytes text, void (*fn)(void *context, const char *assignment),
+			  void *context)
+{
+	struct cursor cursor = start_of(text);
+
+	while (next_name(&cursor)) {
+		struct value value = {.text = BUFFER_INIT(YAML_TEXT_BYTES_MAX)};
+		bool is_exported;
+		struct bytes name = take_name(&cursor, &is_exported);
+
+		if (name.size && !is_exported && buffer_append(&value.text, name) &&
+		    put(&value.text, '=') && take_value(&cursor, &value) && put(&value.text, 0))
+			fn(context, (const char *)buffer_bytes(&value.text).data);
+		skip_line(&cursor);
+		buffer_fini(&value.text);
+	}
+}
+
 static bool is_readable(const struct config *config, struct bytes text, struct findings *findings)
 {
 	if (text.size > YAML_TEXT_BYTES_MAX)

@@ -34,14 +34,6 @@ void k3s_node_name(char ret_name[HOST_VALUE_BYTES])
 		*at = (char)tolower((unsigned char)*at);
 }
 
-/* A flag in the unit has no value. */
-static bool is_switched_on(const char *name)
-{
-	char value[HOST_VALUE_BYTES];
-
-	return k3s_mentions(name) && !(k3s_setting("k3s", name, value) && !strcmp(value, "false"));
-}
-
 static bool has_address(const struct ifaddrs *interface, int family, const void *address)
 {
 	const struct sockaddr_in6 *ipv6 = (const void *)interface->ifa_addr;
@@ -93,8 +85,8 @@ static void check_settings(struct findings *findings)
 static void report_old_address(struct findings *findings, const char *name,
 			       const struct cluster_facts *facts)
 {
-	if (k3s_mentions("cloud-provider=") || is_switched_on("disable-cloud-controller") ||
-	    is_switched_on("disable-network-policy"))
+	if (k3s_mentions("cloud-provider=") || k3s_mentions("disable-cloud-controller") ||
+	    k3s_mentions("disable-network-policy"))
 		findings_say(findings, facts->has_api_server ? FINDING_WARNING : FINDING_OK,
 			     SUBJECT, facts->has_api_server ? "start or restart k3s" : NULL,
 			     "the Node %s has the old address %s until the next start of k3s", name,
@@ -127,7 +119,7 @@ static void report_old_password(struct findings *findings, const char *name)
 
 void k3s_node_check(struct findings *findings, const char *name, const struct cluster_facts *facts)
 {
-	if (is_switched_on("disable-agent"))
+	if (k3s_mentions("disable-agent"))
 		return;
 	check_settings(findings);
 	if (is_foreign_address(facts->node_address))

@@ -89,26 +89,3 @@ bool host_setting_find(const char *pattern, const char *name, char ret_value[HOS
 	globfree(&files);
 	return found;
 }
-
-static bool has_word(const char *text, const char *word)
-{
-	/* strchr() also matches the end of the text. */
-	for (const char *at = text; (at = strstr(at, word)); at++)
-		if ((begins_name(text, at) || at[-1] == '=') &&
-		    strchr(" \t\r\n:=+,}]" QUOTES, at[strlen(word)]))
-			return true;
-	return false;
-}
-
-bool host_word_find(const char *pattern, const char *word)
-{
-	char text[HOST_FILE_BYTES];
-	glob_t files = {0};
-	bool found = false;
-
-	(void)glob(pattern, GLOB_BRACE, NULL, &files);
-	for (size_t i = 0; i < files.gl_pathc && !found; i++)
-		found = host_file_read(files.gl_pathv[i], text) && has_word(text, word);
-	globfree(&files);
-	return found;
-}

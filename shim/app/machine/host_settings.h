@@ -3,6 +3,7 @@
  *
  * The files are YAML, JSON, systemd units and environment files.  They are searched as text for
  * `NAME: VALUE`, `NAME=VALUE` and `--NAME VALUE`, with optional quotes.  Comment lines are ignored.
+ * The settings of k3s need more than a search: see k3s_settings.h.
  *
  * Ownership: the caller owns all buffers.  Threads: any.
  * Errors: a file that cannot be read, or is not a regular file, has no settings.
@@ -23,9 +24,5 @@ const char *host_setting_next(const char *text, const char *name, char ret_value
 
 /* Finds the last setting with this name in the files that match a glob pattern. */
 bool host_setting_find(const char *pattern, const char *name, char ret_value[HOST_VALUE_BYTES]);
-
-/* Whether one of those files has this word.  It finds what has no value on its line: a flag, the
- * name of a list, or an element of a list, such as `NAME=`. */
-bool host_word_find(const char *pattern, const char *word);
 
 #endif

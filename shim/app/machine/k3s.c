@@ -2,86 +2,72 @@
 #include "shim/app/machine/k3s.h"
 
 #include "shim/base/slice.h"
-#include "shim/base/small_file.h"
 
-#include <ctype.h>
-#include <glob.h>
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
-#include <yaml.h>
 
 #define ETCD_DIR "/server/db/etcd"
 #define ETCD_DATABASE "/member/snap/db"
-#define UNIT_FILES(program) \
-	"/etc/{default/" program "{,-server},systemd/system/" program \
-	"{,-server}.service{,.env,.d/*.conf}}"
-#define CONFIG_FILES(program) "/etc/rancher/" program "/config.yaml{,.d/*.{yaml,yml}}"
 
-/* A flag in the unit overrides a variable, which overrides the configuration files. */
+static bool find_setting(const char *program, const struct bytes *drop_in, const char *name,
+			 char ret_value[HOST_VALUE_BYTES])
+{
+	struct k3s_settings settings;
+	bool found;
+
+	k3s_settings_load(&settings, "", program, drop_in);
+	found = k3s_settings_get(&settings, name, ret_value);
+	k3s_settings_fini(&settings);
+	return found;
+}
+
 bool k3s_setting(const char *program, const char *name, char ret_value[HOST_VALUE_BYTES])
 {
-	char units[256], files[256], variable[64];
+	return find_setting(program, NULL, name, ret_value);
+}
 
-	snprintf(units, sizeof(units), UNIT_FILES("%s"), program, program);
-	snprintf(files, sizeof(files), CONFIG_FILES("%s"), program);
-	snprintf(variable, sizeof(variable), "%s_%s", program, name);
-	for (char *at = variable; *at; at++)
-		*at = (char)(*at == '-' ? '_' : toupper((unsigned char)*at));
-	return host_setting_find(units, name, ret_value) ||
-	       host_setting_find(units, variable, ret_value) ||
-	       host_setting_find(files, name, ret_value);
+bool k3s_user_setting(const char *name, char ret_value[HOST_VALUE_BYTES])
+{
+	return find_setting("k3s", &(struct bytes){0}, name, ret_value);
+}
+
+bool k3s_setting_source(const char *name, char ret_file[HOST_VALUE_BYTES])
+{
+	struct k3s_settings settings;
+
+	k3s_settings_load(&settings, "", "k3s", NULL);
+	snprintf(ret_file, HOST_VALUE_BYTES, "%s", k3s_settings_source(&settings, name));
+	k3s_settings_fini(&settings);
+	return ret_file[0];
 }
 
 bool k3s_mentions(const char *word)
 {
-	return host_word_find(UNIT_FILES("k3s"), word) || host_word_find(CONFIG_FILES("k3s"), word);
-}
+	struct k3s_settings settings;
+	char value[HOST_VALUE_BYTES];
+	bool found;
 
-/* Returns 0 if the first document is valid, or the file cannot be read whole. */
-static size_t find_invalid_line(const char *path)
-{
-	char text[HOST_FILE_BYTES];
-	yaml_document_t document;
-	yaml_parser_t parser;
-	struct stat file;
-	ssize_t size;
-	size_t line = 0;
-
-	if (stat(path, &file) || !S_ISREG(file.st_mode))
-		return 0;
-	size = small_file_read(path, text, sizeof(text));
-	if (size != file.st_size || !yaml_parser_initialize(&parser))
-		return 0;
-	yaml_parser_set_input_string(&parser, (const uint8_t *)text, (size_t)size);
-	if (yaml_parser_load(&parser, &document))
-		yaml_document_delete(&document);
-	else if (parser.error == YAML_SCANNER_ERROR || parser.error == YAML_PARSER_ERROR)
-		line = parser.problem_mark.line + 1;
-	yaml_parser_delete(&parser);
-	return line;
+	if (!strchr(word, '='))
+		return k3s_setting("k3s", word, value) && strcmp(value, "false") != 0;
+	k3s_settings_load(&settings, "", "k3s", NULL);
+	found = k3s_settings_has_argument(&settings, word);
+	k3s_settings_fini(&settings);
+	return found;
 }
 
 void k3s_find_syntax_error(const struct k3s_server *server, char ret_where[K3S_PATH_BYTES])
 {
-	glob_t files = {0};
-	char pattern[256];
+	struct k3s_settings settings;
 
-	snprintf(pattern, sizeof(pattern), CONFIG_FILES("%s"), server->program);
-	(void)glob(pattern, GLOB_BRACE, NULL, &files);
-	for (size_t i = 0; i < files.gl_pathc; i++) {
-		size_t line = find_invalid_line(files.gl_pathv[i]);
-
-		if (line)
-			snprintf(ret_where, K3S_PATH_BYTES, "%s, line %zu", files.gl_pathv[i],
-				 line);
-	}
-	globfree(&files);
+	k3s_settings_load(&settings, "", server->program, NULL);
+	if (settings.is_invalid)
+		snprintf(ret_where, K3S_PATH_BYTES, "%s", settings.error);
+	k3s_settings_fini(&settings);
 }
 
 static bool exists(const char *dir, const char *name)

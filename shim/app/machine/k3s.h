@@ -5,7 +5,7 @@
 #ifndef SHIM_APP_MACHINE_K3S_H
 #define SHIM_APP_MACHINE_K3S_H
 
-#include "shim/app/machine/host_settings.h"
+#include "shim/app/machine/k3s_settings.h"
 
 #include <limits.h>
 
@@ -16,8 +16,12 @@ struct k3s_server {
 	char data_dir[HOST_VALUE_BYTES];
 };
 
-/* Finds a setting in the program's unit, environment or configuration files. */
+/* Finds a setting; see k3s_settings_get(). */
 bool k3s_setting(const char *program, const char *name, char ret_value[HOST_VALUE_BYTES]);
+/* Finds the value that a setting of k3s would have without K3S_CONFIG_DROP_IN. */
+bool k3s_user_setting(const char *name, char ret_value[HOST_VALUE_BYTES]);
+/* Finds the file that gives a setting of k3s its value. */
+bool k3s_setting_source(const char *name, char ret_file[HOST_VALUE_BYTES]);
 
 /* The server need not be installed yet. */
 struct k3s_server k3s_server_of(const char *program);
@@ -27,7 +31,7 @@ bool k3s_find(struct k3s_server *ret_server);
 /* Whether the configuration file or the systemd unit sets datastore-endpoint. */
 bool k3s_has_endpoint(const struct k3s_server *server);
 
-/* Whether those files have this word; see host_word_find(). */
+/* Whether k3s has a setting NAME that is not false, or passes NAME=VALUE to a component. */
 bool k3s_mentions(const char *word);
 
 /* Writes "FILE, line N" if a configuration file is not valid YAML. */

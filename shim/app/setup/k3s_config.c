@@ -65,7 +65,7 @@ bool k3s_lacks_elections(char problem[PROBLEM_BYTES])
 	char value[HOST_VALUE_BYTES];
 	const char *remedy = NULL;
 
-	if (k3s_setting("k3s", "leader-elect", value) && !strcmp(value, "false"))
+	if (k3s_mentions("leader-elect=false"))
 		remedy = host_setting_find(DROP_IN, "leader-elect", value)
 				 ? "To turn them on, run `kedge setup k3s --virtual-ip IP`"
 				 : "Remove leader-elect=false from the settings of k3s, and "
