@@ -29,36 +29,12 @@ socklen_t presence_parse_virtual_ip(const char *text, struct sockaddr_storage *r
 	return size ? size : addresses_to_socket(text, ret_address);
 }
 
-/* bind() alone proves nothing, because ip_nonlocal_bind is common next to keepalived.  The kernel
- * routes from an IPv4 address only if it is local, and picks a local IPv6 address as the source for
- * itself.  No datagram is sent. */
-static bool is_local(const struct presence_attempt *attempt)
-{
-	char wanted[INET6_ADDRSTRLEN], found[INET6_ADDRSTRLEN] = "";
-	int fd = socket(attempt->address.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	struct sockaddr_storage source = {0};
-	socklen_t size = sizeof(source);
-	struct sockaddr_in ipv4;
-
-	if (fd < 0)
-		return false;
-	memcpy(&ipv4, &attempt->address, sizeof(ipv4));
-	ipv4.sin_port = 0;
-	if ((ipv4.sin_family != AF_INET || !bind(fd, (struct sockaddr *)&ipv4, sizeof(ipv4))) &&
-	    !connect(fd, (const struct sockaddr *)&attempt->address, attempt->address_bytes) &&
-	    !getsockname(fd, (struct sockaddr *)&source, &size))
-		host_port_of_socket(&source, found);
-	close(fd);
-	host_port_of_socket(&attempt->address, wanted);
-	return !strcmp(wanted, found);
-}
-
 static void begin(struct presence_attempt *attempt)
 {
 	attempt->result = PRESENCE_UNKNOWN;
 	if (!attempt->address_bytes)
 		return;
-	attempt->is_local = is_local(attempt);
+	attempt->is_local = addresses_is_local(&attempt->address, attempt->address_bytes);
 	attempt->fd =
 		socket(attempt->address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (attempt->fd < 0)
@@ -138,6 +114,8 @@ struct pair_presence presence_probe(const char peer[][PAIR_ADDRESS_BYTES], const
 	presence.virtual_ip = finish(&shared, deadline_ns);
 	/* If the address has left this machine during the probe, the peer may have taken it. */
 	if (shared.is_local)
-		presence.virtual_ip = is_local(&shared) ? PRESENCE_LOCAL : PRESENCE_UNKNOWN;
+		presence.virtual_ip = addresses_is_local(&shared.address, shared.address_bytes)
+					      ? PRESENCE_LOCAL
+					      : PRESENCE_UNKNOWN;
 	return presence;
 }

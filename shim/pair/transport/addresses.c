@@ -7,6 +7,7 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 socklen_t addresses_to_socket(const char *text, struct sockaddr_storage *ret_place)
 {
@@ -25,6 +26,30 @@ socklen_t addresses_to_socket(const char *text, struct sockaddr_storage *ret_pla
 	memcpy(ret_place, found->ai_addr, size);
 	freeaddrinfo(found);
 	return size;
+}
+
+/* bind() alone proves nothing, because ip_nonlocal_bind is common next to keepalived.  The kernel
+ * routes from an IPv4 address only if it is local, and picks a local IPv6 address as the source for
+ * itself.  No datagram is sent. */
+bool addresses_is_local(const struct sockaddr_storage *place, socklen_t place_bytes)
+{
+	char wanted[INET6_ADDRSTRLEN], found[INET6_ADDRSTRLEN] = "";
+	int fd = socket(place->ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	struct sockaddr_storage source = {0};
+	socklen_t size = sizeof(source);
+	struct sockaddr_in ipv4;
+
+	if (fd < 0)
+		return false;
+	memcpy(&ipv4, place, sizeof(ipv4));
+	ipv4.sin_port = 0;
+	if ((ipv4.sin_family != AF_INET || !bind(fd, (struct sockaddr *)&ipv4, sizeof(ipv4))) &&
+	    !connect(fd, (const struct sockaddr *)place, place_bytes) &&
+	    !getsockname(fd, (struct sockaddr *)&source, &size))
+		host_port_of_socket(&source, found);
+	close(fd);
+	host_port_of_socket(place, wanted);
+	return !strcmp(wanted, found);
 }
 
 static bool is_address(const char *text)

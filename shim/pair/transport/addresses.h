@@ -2,7 +2,7 @@
 /* addresses.h - the IP:PORT addresses of one member, as struct member_record stores them: up to
  * TRANSPORT_ADDRESSES_MAX strings, followed by empty ones.
  *
- * Pure values.  Errors: a message in problem[]. */
+ * Plain values.  Errors: a message in problem[]. */
 #ifndef SHIM_PAIR_TRANSPORT_ADDRESSES_H
 #define SHIM_PAIR_TRANSPORT_ADDRESSES_H
 
@@ -16,6 +16,8 @@ struct addresses {
 
 /* Converts IP:PORT, and returns the size of the result, or 0 if the text is invalid. */
 socklen_t addresses_to_socket(const char *text, struct sockaddr_storage *ret_place);
+/* Whether this machine has the IP address.  It asks the kernel, and does not block. */
+bool addresses_is_local(const struct sockaddr_storage *place, socklen_t place_bytes);
 /* Parses the value of --address. NULL and "" are an empty list. */
 bool addresses_parse(const char *text, struct addresses *ret_addresses,
 		     char problem[PAIR_PROBLEM_BYTES]);
