@@ -47,11 +47,20 @@ void core_publish_status(struct pair_core *core)
 	core->status.is_leaving = election->intent == INTENT_STOP || core->is_fatal;
 	core->status.is_copied = member->history.is_copied;
 	core->status.is_rejected = member->is_refused || member->is_unknown;
+	core->status.is_available = member->is_available || member->is_policy_pending;
+	memcpy(core->status.addresses, member->listen, sizeof(member->listen));
 	memcpy(core->status.peer_addresses, member->others, sizeof(member->others));
 	core->is_free = core->is_fatal || is_free(election);
 	if (core->is_free)
 		pthread_cond_broadcast(&core->left);
 	pthread_mutex_unlock(&core->lock);
+}
+
+void core_apply_policy(struct pair_core *core)
+{
+	const struct member_record *member = &core->state.member;
+
+	election_set_available(&core->election, member->is_available && !member->is_policy_pending);
 }
 
 int64_t core_stalled_ms(const struct pair_core *core)

@@ -71,6 +71,8 @@ void core_update_divergence_log(struct pair_core *core);
 void core_set_incidents(struct pair_core *core, unsigned incidents);
 void core_raise_incident(struct pair_core *core, enum pair_incident incident);
 void core_publish_status(struct pair_core *core);
+/* Gives the stored policy to the election.  While a change of it is pending, `safe` applies. */
+void core_apply_policy(struct pair_core *core);
 /* Reports a problem that needs an operator; "" clears it. */
 void core_set_problem(struct pair_core *core, const char *problem);
 /* Asks the process to restart. */

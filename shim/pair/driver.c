@@ -467,6 +467,8 @@ void pair_on_control(void *context, uint64_t session, struct buffer *message)
 	if (!is_the_peer(pair, &heard))
 		return;
 	note_unknown(pair, false);
+	if (heard.serial && !pair->core.election.other.number)
+		reconfigure_on_peer(&pair->reconfigure);
 	pair->core.has_unrecorded &=
 		pair->core.election.facts.unfenced || pair->core.election.facts.diverged;
 	if (!pair->core.has_unrecorded && !pair->core.cannot_save)

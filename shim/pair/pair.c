@@ -192,16 +192,6 @@ struct store_stamp pair_stamp(struct ha_pair *pair, const struct store_stamp *in
 	return pair ? divergence_log_hook(&pair->core.divergence_log, inner) : *inner;
 }
 
-static void list_addresses(const char addresses[][PAIR_ADDRESS_BYTES],
-			   const char *ret_list[TRANSPORT_ADDRESSES_MAX + 1])
-{
-	size_t count = 0;
-
-	for (; count < TRANSPORT_ADDRESSES_MAX && addresses[count][0]; count++)
-		ret_list[count] = addresses[count];
-	ret_list[count] = NULL;
-}
-
 enum err pair_link(struct ha_pair *pair, struct store *store, char problem[PAIR_PROBLEM_BYTES])
 {
 	const char *listen[TRANSPORT_ADDRESSES_MAX + 1], *others[TRANSPORT_ADDRESSES_MAX + 1];
@@ -219,8 +209,8 @@ enum err pair_link(struct ha_pair *pair, struct store *store, char problem[PAIR_
 	if (!pair)
 		return ERR_OK;
 	pair->core.store = store;
-	list_addresses(pair->core.state.member.listen, listen);
-	list_addresses(pair->core.state.member.others, others);
+	addresses_list(pair->core.state.member.listen, listen);
+	addresses_list(pair->core.state.member.others, others);
 	if (pair->core.state.member.is_refused) {
 		listen[0] = others[0] = NULL;
 		core_set_problem(&pair->core, PAIR_REFUSED);
@@ -230,6 +220,7 @@ enum err pair_link(struct ha_pair *pair, struct store *store, char problem[PAIR_
 	memcpy(transport.other, pair->core.state.member.other_key, sizeof(transport.other));
 	transport.listen = listen;
 	transport.others = others;
+	transport.virtual_ip = pair->core.hooks.virtual_ip;
 	transport.receivers[TRANSPORT_CONTROL] = (struct transport_receiver){pair_on_control, pair};
 	transport.receivers[TRANSPORT_FORWARD] = pair->core.hooks.forward;
 	transport.receivers[TRANSPORT_IDENTITY] = pair->core.hooks.identity;
@@ -249,8 +240,7 @@ enum err pair_link(struct ha_pair *pair, struct store *store, char problem[PAIR_
 	replication_status(pair->core.stream, &stream);
 	election_init(&pair->core.election, pair->core.state.member.index,
 		      &pair->core.state.member.facts, stream.head);
-	if (pair->core.state.member.is_available)
-		election_set_available(&pair->core.election);
+	core_apply_policy(&pair->core);
 	if (pair->core.must_listen)
 		election_listen_first(&pair->core.election);
 	if (pair->core.is_suspended)
@@ -440,7 +430,6 @@ void pair_get_status(struct ha_pair *pair, struct pair_status *ret_status)
 	memcpy(ret_status->witness, pair->core.state.member.witness, sizeof(ret_status->witness));
 	pthread_mutex_unlock(&pair->core.lock);
 	ret_status->member = pair->core.state.member.index;
-	ret_status->is_available = pair->core.state.member.is_available;
 	replication_status(pair->core.stream, &ret_status->stream);
 }
 

@@ -80,8 +80,9 @@ struct pair_hooks {
 	/* Set only if the link to the hub is metered.  Returns the number of sync connections that
 	 * this member has made to the hub. */
 	uint64_t (*metered_connections)(void *context);
-	struct transport_receiver forward;  /* for TRANSPORT_FORWARD */
-	struct transport_receiver identity; /* for TRANSPORT_IDENTITY */
+	char virtual_ip[PAIR_ADDRESS_BYTES]; /* see transport.h; "": none */
+	struct transport_receiver forward;   /* for TRANSPORT_FORWARD */
+	struct transport_receiver identity;  /* for TRANSPORT_IDENTITY */
 	void *context;
 };
 
@@ -130,7 +131,7 @@ void pair_set_problems(struct ha_pair *pair, const struct problem_list *problems
 struct pair_status {
 	uint8_t member;
 	char witness[PAIR_ADDRESS_BYTES]; /* "": the pair has no witness */
-	bool is_available;		  /* the policy is `available` instead of `safe` */
+	bool is_available;		  /* either member may act on the policy `available` */
 	enum pair_role role;
 	struct election_facts facts;
 	struct peer_state other; /* number 0: the peer is disconnected */
@@ -152,6 +153,7 @@ struct pair_status {
 	bool is_leaving;	 /* the member stops, or has taken itself out of service */
 	bool is_copied;		 /* see struct pair_history */
 	bool is_rejected;	 /* the peer has rejected this member's key or identity */
+	char addresses[TRANSPORT_ADDRESSES_MAX][PAIR_ADDRESS_BYTES];
 	char peer_addresses[TRANSPORT_ADDRESSES_MAX][PAIR_ADDRESS_BYTES];
 	enum repair_step repair;
 	bool is_replacing; /* the corrupt database was set aside, and the member is not in sync */

@@ -18,7 +18,7 @@
 #define POLL_FIRST_MS 3000
 #define CHANGE_PENDING \
 	"this member cannot fail over: it lost contact with the other member during `kedge pair" \
-	" set`, and does not know which witness is in effect. Start the other member. If that" \
+	" set`, and does not know which settings are in effect. Start the other member. If that" \
 	" member is off for good, run `kedge pair promote`"
 
 /* Returns the stored nonce for a vote request in this epoch, or 0 if none can be stored. */

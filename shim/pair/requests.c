@@ -30,7 +30,8 @@ static void handle_request(struct loop_task *task)
 	core_publish_status(&pair->core);
 	pair_get_status(pair, &request->before);
 	if (request->token)
-		refusal = replace_member(&pair->reconfigure, NULL, request->token);
+		refusal = replace_member(&pair->reconfigure, NULL, POLICY_UNSPECIFIED,
+					 request->token);
 	else if (request->acknowledges)
 		pair_acknowledge(pair);
 	else if (request->intent)

@@ -15,7 +15,8 @@
 #include <unistd.h>
 
 #define MARKER "/member"
-#define VERSION 2
+#define VERSION 3
+#define VERSION_WITHOUT_POLICY 2 /* 0.5.0 reads it; it would ignore a pending policy */
 #define VERSION_WITHOUT_PENDING 1 /* 0.3.0 reads it; it would ignore a pending change */
 
 /* --- the record ------------------------------------------------------------------------------- */
@@ -42,7 +43,9 @@ enum err member_record_encode(const struct member_record *member, struct buffer 
 	struct buffer history = BUFFER_INIT(SLOT_BYTES);
 	bool ok = history_encode(&member->history, &member->facts, &history);
 
-	record.version = member->is_change_pending ? VERSION : VERSION_WITHOUT_PENDING;
+	record.version = member->is_policy_pending   ? VERSION
+			 : member->is_change_pending ? VERSION_WITHOUT_POLICY
+						     : VERSION_WITHOUT_PENDING;
 	record.pair = data_of(member->pair, PAIR_ID_BYTES);
 	record.member = member->index;
 	record.id = data_of(member->id, PAIR_ID_BYTES);
@@ -74,6 +77,8 @@ enum err member_record_encode(const struct member_record *member, struct buffer 
 	record.left_at = member->left_at;
 	record.generation = member->generation;
 	record.change_pending = member->is_change_pending;
+	record.policy_pending = member->is_policy_pending;
+	record.witness_moves = member->witness_moves;
 	record.witness_credential = data_of(member->witness_credential, PAIR_CREDENTIAL_BYTES);
 	record.history = data_of(buffer_bytes(&history).data, history.size);
 	ok = ok && buffer_reserve(to, kedge__pair__pair_member__get_packed_size(&record));
@@ -116,6 +121,8 @@ static bool take_record(const Kedge__Pair__PairMember *record, struct member_rec
 					 .nonce = record->nonce,
 					 .generation = record->generation,
 					 .is_change_pending = record->change_pending,
+					 .is_policy_pending = record->policy_pending,
+					 .witness_moves = record->witness_moves,
 					 .left_at = record->left_at};
 	member->facts = (struct election_facts){
 		.epoch = record->epoch,

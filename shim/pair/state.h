@@ -62,8 +62,10 @@ struct member_record {
 	int64_t left_at; /* the head at a clean shutdown; 0: the member runs or was killed */
 	struct election_facts facts;
 	uint8_t witness_credential[PAIR_CREDENTIAL_BYTES]; /* see witness_token.h; zeroed: none */
-	uint64_t generation; /* see reconfigure.h, also for the next field */
+	uint64_t generation; /* see reconfigure.h, also for the next fields */
+	uint64_t witness_moves;
 	bool is_change_pending;
+	bool is_policy_pending; /* the pending change reverses the policy */
 };
 
 struct pair_state {

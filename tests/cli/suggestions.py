@@ -22,7 +22,8 @@ VALUE = r"(?:[A-Z][A-Z_:]*|'[^']*'|[\d.]+X?|-)(?![\w-])"
 MENTION = re.compile(r"\b(from|that|another|during|before|by|because|as|which|to|hung)( `[^`]*` or)? $")
 # Requirements that the commands check themselves: an argument (""), or one of these flags.
 NEEDS_ONE_OF = {"join": ("", "--hub"), "pending approve": ("", "--all"), "pending reject": ("", "--all"),
-                "pair set": ("--witness", "--address"), "import": ("", "--endpoints"), "export": ("", "--endpoints")}
+                "pair set": ("--witness", "--policy", "--address", "--peer-address"),
+                "import": ("", "--endpoints"), "export": ("", "--endpoints")}
 # Flags of etcd, etcdctl, kube-apiserver, kubectl, systemctl and unzstd.
 FOREIGN_FLAGS = {"--etcd-prefix", "--etcd-servers", "--no-password", "--keys-only", "--cascade", "--long", "--now"}
 # Each of these must be reported.

@@ -212,7 +212,7 @@ static void fuzz_election(struct fuzz_input *input)
 
 	election_init(&election, bits & 1, &facts, 1);
 	if (bits & 2)
-		election_set_available(&election);
+		election_set_available(&election, true);
 	if (bits & 4)
 		election_listen_first(&election);
 	while (fuzz_more(input)) {

@@ -152,8 +152,10 @@ int pair_set_run(const struct invocation *call)
 	char word[WITNESS_TOKEN_BYTES + 32];
 	struct invocation request = *call;
 
-	if (!invocation_has(call, "--witness") && !invocation_has(call, "--address"))
-		return verb_usage_error(call, "specify --witness or --address.");
+	if (!invocation_has(call, "--witness") && !invocation_has(call, "--address") &&
+	    !invocation_has(call, "--policy") && !invocation_has(call, "--peer-address"))
+		return verb_usage_error(
+			call, "specify --witness, --policy, --address or --peer-address.");
 	if (!token_file)
 		return ask_server(call);
 	if (!witness_token_read(token_file, secret, problem))

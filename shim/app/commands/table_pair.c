@@ -137,24 +137,34 @@ const struct command pair_commands[] = {
 		.flags = FLAGS(FLAG("--address", "IP:PORT[,IP:PORT]",
 				    "Where the new member reaches this one. Required if this member"
 				    " joined without an address."),
+			       FLAG("--policy", "safe|available", "Change the policy too.",
+				    .kind = FLAG_CHOICE),
 			       DRY_RUN),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = pair_replace_run,
 	},
 	{
 		.name = "pair set",
-		.summary = "Change the witness or this member's addresses while the pair runs",
-		.details = "Both members must be connected and in sync. Nothing changes unless both"
-			   " members reach the new witness and the peer reaches every new address."
-			   " After you reinstall a witness, run the command with its unchanged "
-			   "address.",
+		.summary = "Change the witness, the policy or addresses while the pair runs",
+		.details = "To change the witness or the policy, both members must be connected "
+			   "and in sync. Nothing changes unless both reach the new witness and the "
+			   "peer reaches every new address. After you reinstall a witness, run the "
+			   "command with its unchanged address.\n"
+			   "A member that is disconnected accepts new addresses for itself, its "
+			   "peer and the present witness.",
 		.examples = "kedge pair set --witness 10.0.0.8:2393 --witness-token-file token\n"
-			    "kedge pair set --address 10.0.1.1:2392",
+			    "kedge pair set --policy available\n"
+			    "kedge pair set --address 10.0.1.1:2392 --peer-address 10.0.1.2:2392",
 		.flags = FLAGS(
 			FLAG("--witness", "HOST:PORT|hub|none", "Use this witness from now on."),
 			WITNESS_TOKEN_FILE,
 			FLAG("--address", "IP:PORT[,IP:PORT]",
-			     "Where the other member reaches this one. Replaces the list.")),
+			     "Where the other member reaches this one. Replaces the list."),
+			FLAG("--peer-address", "IP:PORT[,IP:PORT]",
+			     "Where to look for the other member while it is disconnected."),
+			FLAG("--policy", "safe|available",
+			     "Use this policy from now on. See `kedge help pair create`.",
+			     .kind = FLAG_CHOICE)),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = pair_set_run,
 	},

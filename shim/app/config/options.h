@@ -96,7 +96,8 @@
 	  " Requires pair-virtual-ip.")                                                            \
 	X("pair-virtual-ip", pair_virtual_ip, STRING, "",                                          \
 	  "The pair's virtual IP as IP or IP:PORT (default port 6443), or none. A promotion from"  \
-	  " the hub is refused while another machine answers there.")                              \
+	  " the hub is refused while another machine answers there. Members that have lost" \
+	  " each other's addresses reconnect through this IP.")                              \
 	X("sync-events", sync_events, BOOL, "false",                                               \
 	  "Report sync conflicts as Kubernetes Events on the affected objects.")                   \
 	X("sync-proxy", sync_proxy, STRING, "",                                                    \

@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define IN_EFFECT "The change is in effect on both members."
+
 struct set_call {
 	struct reconfigure_request request;
 	struct loop_task answer;
@@ -39,13 +41,22 @@ static void answer(struct loop_task *task)
 		answer_say(&call->to, "text",
 			   "Dry run: the key of the other member would be revoked, so writes that "
 			   "only that member has could no longer be merged. Nothing was changed.");
+	else if (call->request.is_local)
+		answer_say(&call->to, "text",
+			   "The change is in effect on this member, and the other member learns it "
+			   "when they are connected. If both have new addresses, run this command "
+			   "there too, with --peer-address.");
+	else if (!call->request.invitation && call->request.policy)
+		answer_say(&call->to, "text",
+			   call->request.policy == POLICY_AVAILABLE
+				   ? IN_EFFECT " " POLICY_AVAILABLE_COST
+				   : IN_EFFECT " " POLICY_SAFE_COST);
 	else if (!call->request.invitation && !strcmp(call->request.witness, PAIR_NO_WITNESS))
-		answer_say(
-			&call->to, "text",
-			"The change is in effect on both members. Without a witness, only the first"
-			" member continues by itself when the other one fails.");
+		answer_say(&call->to, "text",
+			   IN_EFFECT " Without a witness, only the first"
+				     " member continues by itself when the other one fails.");
 	else if (!call->request.invitation)
-		answer_say(&call->to, "text", "The change is in effect on both members.");
+		answer_say(&call->to, "text", IN_EFFECT);
 	else if (buffer_append(&call->invitation, BYTES_LITERAL("\0")))
 		answer_say(&call->to, "token", (const char *)buffer_bytes(&call->invitation).data);
 	else
@@ -61,13 +72,22 @@ static void on_done(struct reconfigure_request *request, const char *error)
 	loop_post(call->loop, &call->answer);
 }
 
+static enum pair_policy policy_of(const char *text)
+{
+	if (text && !strcmp(text, "safe"))
+		return POLICY_SAFE;
+	return text && !strcmp(text, "available") ? POLICY_AVAILABLE : POLICY_UNSPECIFIED;
+}
+
 /* Returns what is wrong with this combination of flags, or NULL. */
 static const char *check_flags(const struct control_request *given, bool replaces)
 {
 	const char *witness = given->witness;
 
-	if (!replaces && !witness && !given->addresses)
-		return "`kedge pair set` requires --witness or --address";
+	if (!replaces && !witness && !given->addresses && !given->peer_addresses && !given->policy)
+		return "`kedge pair set` requires --witness, --policy, --address or --peer-address";
+	if (given->policy && !policy_of(given->policy))
+		return "--policy must be safe or available";
 	if (given->addresses && !given->addresses[0])
 		return "--address requires IP:PORT";
 	if (witness && (!witness[0] || strlen(witness) >= PAIR_ADDRESS_BYTES))
@@ -88,6 +108,11 @@ static const char *prepare(const struct control_request *given, struct set_call 
 
 	if (!addresses_parse(given->addresses, &request->addresses, call->error))
 		return call->error;
+	if (given->peer_addresses &&
+	    (!given->peer_addresses[0] ||
+	     !addresses_parse(given->peer_addresses, &request->peer_addresses, call->error)))
+		return PEER_ADDRESS_USAGE;
+	request->policy = policy_of(given->policy);
 	request->is_dry_run = !strcmp(given->type->name, "pair replace-preview");
 	request->invitation = replaces ? &call->invitation : NULL;
 	snprintf(request->witness, sizeof(request->witness), "%s",

@@ -44,6 +44,7 @@ const struct condition_kind condition_kinds[CONDITION_COUNT] = {
 	[CONDITION_WITNESS_UNAVAILABLE] = {"witness-unavailable", PROBLEM_PAIR_WITNESS_SILENT},
 	[CONDITION_WITNESS_AHEAD] = {"witness-ahead", PROBLEM_PAIR_FAILOVER_BLOCKED},
 	[CONDITION_SETTING_MISMATCH] = {"setting-mismatch", PROBLEM_PAIR_SETTING_MISMATCH},
+	[CONDITION_ADDRESS_MISSING] = {"address-missing", PROBLEM_PAIR_SETTING_MISMATCH},
 	[CONDITION_REPAIRING] = {"repairing", PROBLEM_DATA_DAMAGED},
 	[CONDITION_PEER_CORRUPT] = {"peer-corrupt", PROBLEM_PAIR_FAILOVER_BLOCKED},
 	[CONDITION_UNRECOGNIZED] = {"unrecognized", PROBLEM_PAIR_FAULT},
@@ -319,8 +320,9 @@ static void add_witness(const struct condition_listing *list)
 		return;
 	if (status->witness_problem[0])
 		add(list, CONDITION_WITNESS_UNAVAILABLE,
-		    "Start the witness, or repair its disk or the network to it. To use another"
-		    " witness, run `kedge pair set --witness HOST:PORT`.",
+		    "Start the witness, or repair its disk or the network to it. If it has a new"
+		    " address, or to use another witness, run `kedge pair set --witness "
+		    "HOST:PORT`.",
 		    "The witness is unavailable, so automatic failover may be impossible: %s.",
 		    status->witness_problem);
 	else if (status->role == PAIR_LEADER && status->witness_epoch > status->facts.epoch)
@@ -334,6 +336,13 @@ static void add_witness(const struct condition_listing *list)
 
 static void add_mismatches(const struct condition_listing *list)
 {
+	if (list->view->lacks_address)
+		add(list, CONDITION_ADDRESS_MISSING,
+		    "If the network has changed, run `kedge setup k3s --virtual-ip IP` on each"
+		    " machine. If kedge has not set up k3s, run `kedge pair set --address IP:PORT"
+		    " --peer-address IP:PORT`. Otherwise, check the cable and the DHCP server.",
+		    "The pair expects this member at %s, but the machine lacks that address.",
+		    list->status->addresses[0]);
 	for (size_t i = 0; i < list->view->mismatch_count; i++) {
 		const struct setting_mismatch *setting = &list->view->mismatches[i];
 

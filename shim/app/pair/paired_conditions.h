@@ -21,7 +21,8 @@ struct pair_view {
 	struct pair_status status;
 	bool has_space; /* on this member's disk */
 	bool is_defragmenting;
-	bool is_stalled; /* this member is stuck on its disk */
+	bool is_stalled;    /* this member is stuck on its disk */
+	bool lacks_address; /* the machine has none of this member's addresses */
 	size_t mismatch_count;
 	struct setting_mismatch mismatches[PAIR_SETTINGS_MAX];
 	struct {
@@ -57,6 +58,7 @@ enum condition_id {
 	CONDITION_WITNESS_UNAVAILABLE,
 	CONDITION_WITNESS_AHEAD,
 	CONDITION_SETTING_MISMATCH,
+	CONDITION_ADDRESS_MISSING,
 	CONDITION_REPAIRING,
 	CONDITION_PEER_CORRUPT,
 	CONDITION_UNRECOGNIZED,

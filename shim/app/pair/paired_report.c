@@ -6,6 +6,7 @@
 #include "shim/app/pair/paired_conditions.h"
 #include "shim/base/clock.h"
 #include "shim/output/problems.h"
+#include "shim/pair/transport/addresses.h"
 #include "shim/store/files/set_aside.h"
 #include "shim/store/replica.h"
 
@@ -78,6 +79,18 @@ static long long witness_age_s(const struct pair_status *status)
 
 /* --- conditions and kept files ---------------------------------------------------------------- */
 
+static bool lacks_address(const struct pair_status *status)
+{
+	for (size_t i = 0; i < TRANSPORT_ADDRESSES_MAX && status->addresses[i][0]; i++) {
+		struct sockaddr_storage place;
+		socklen_t size = addresses_to_socket(status->addresses[i], &place);
+
+		if (size && addresses_is_local(&place, size))
+			return false;
+	}
+	return status->addresses[0][0];
+}
+
 static void view_init(struct pair_view *view, const struct program *program,
 		      const struct pair_status *status)
 {
@@ -85,6 +98,7 @@ static void view_init(struct pair_view *view, const struct program *program,
 
 	*view = (struct pair_view){.status = *status,
 				   .is_stalled = is_stalled,
+				   .lacks_address = lacks_address(status),
 				   .has_space = is_stalled || store_has_room(program->store),
 				   .is_defragmenting = store_is_defragmenting(program->store)};
 	view->mismatch_count = paired_mismatches(program, view->mismatches);

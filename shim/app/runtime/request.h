@@ -20,6 +20,8 @@ struct control_request {
 	const char *site;
 	const char *namespaces;
 	const char *addresses;
+	const char *peer_addresses;
+	const char *policy;
 	const char *witness;
 	const char *witness_token;
 	const char *lifetime;

@@ -294,9 +294,10 @@ const struct request_type request_types[] = {
 	{"pair promote-site", site_promotion_answer, SYNC,
 	 .added = "--site|--peer-is-off|--valid|--cancel|--dry-run"},
 	{"pair hub-promote", hub_promotion_answer, PAIR, .added = "ARG"},
-	{"pair replace", pair_set_answer, PAIR, .frozen = "", .added = "--address"},
-	{"pair replace-preview", pair_set_answer, PAIR, .frozen = "--address"},
-	{"pair set", pair_set_answer, PAIR, .frozen = "--address|--witness|--witness-token"},
+	{"pair replace", pair_set_answer, PAIR, .frozen = "", .added = "--address|--policy"},
+	{"pair replace-preview", pair_set_answer, PAIR, .frozen = "--address", .added = "--policy"},
+	{"pair set", pair_set_answer, PAIR, .frozen = "--address|--witness|--witness-token",
+	 .added = "--peer-address|--policy"},
 	{0},
 };
 

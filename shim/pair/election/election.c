@@ -55,9 +55,9 @@ void election_init(struct election *election, uint8_t member, const struct elect
 	};
 }
 
-void election_set_available(struct election *election)
+void election_set_available(struct election *election, bool is_available)
 {
-	election->is_available = true;
+	election->is_available = is_available;
 }
 
 void election_listen_first(struct election *election)

@@ -167,8 +167,8 @@ struct election_action {
 /* Starts in PAIR_WAITING. The store must be idle at the revision `head`. */
 void election_init(struct election *election, uint8_t member, const struct election_facts *facts,
 		   int64_t head);
-/* Selects the policy `available` instead of `safe`.  Call it right after election_init(). */
-void election_set_available(struct election *election);
+/* Selects the policy.  Call it after election_init() or while the peer is connected. */
+void election_set_available(struct election *election, bool is_available);
 /* Makes a degraded member wait a moment before it leads again.  Call it right after
  * election_init(). */
 void election_listen_first(struct election *election);

@@ -11,6 +11,14 @@
 #include "shim/pair/state.h"
 
 #define PAIR_NO_WITNESS "none" /* as the value of --witness */
+#define PEER_ADDRESS_USAGE "--peer-address requires up to four addresses such as 10.0.0.2:2392"
+#define POLICY_SAFE_COST \
+	"With the policy safe, a member that reaches neither its peer nor the witness does not" \
+	" take over."
+#define POLICY_AVAILABLE_COST \
+	"With the policy available, a member that reaches neither its peer nor the witness takes" \
+	" over, even if it lacks recent writes. If both members do, a workload can run twice," \
+	" and the later merge keeps only one of two conflicting writes."
 #define PAIR_TOKEN_NEEDS_WITNESS "--witness-token-file requires --witness HOST:PORT"
 
 struct pair_plan {

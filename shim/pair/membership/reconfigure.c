@@ -22,7 +22,7 @@
 
 /* --- finishing -------------------------------------------------------------------------------- */
 
-static void finish(struct reconfigure *change, const char *error)
+void reconfigure_finish(struct reconfigure *change, const char *error)
 {
 	struct reconfigure_request *request = change->request;
 
@@ -43,15 +43,14 @@ static void close_unused_listeners(struct reconfigure *change)
 			problem); /* they are all open, so it cannot fail */
 }
 
-/* Aborts a change that is not committed yet. */
-static void give_up(struct reconfigure *change, const char *prefix, const char *cause)
+void reconfigure_give_up(struct reconfigure *change, const char *prefix, const char *cause)
 {
 	enum reconfigure_stage stage = change->stage;
 	char error[2 * PAIR_PROBLEM_BYTES];
 
 	snprintf(error, sizeof(error), "cannot change the pair: %s%s", prefix, cause);
 	close_unused_listeners(change);
-	finish(change, error);
+	reconfigure_finish(change, error);
 	if (stage >= RECONFIGURE_PROPOSED)
 		settings_send(change, 0, "");
 }
@@ -61,11 +60,11 @@ static void interrupt(struct reconfigure *change, const char *cause)
 	enum reconfigure_stage stage = change->stage;
 
 	if (stage == RECONFIGURE_COMMITTED)
-		finish(change, UNCONFIRMED);
+		reconfigure_finish(change, UNCONFIRMED);
 	else if (stage == RECONFIGURE_RELEASING)
-		finish(change, NULL);
+		reconfigure_finish(change, NULL);
 	else if (stage != RECONFIGURE_IDLE)
-		give_up(change, "", cause);
+		reconfigure_give_up(change, "", cause);
 }
 
 static void on_timeout(struct loop_timer *timer)
@@ -105,7 +104,7 @@ static void ask(struct reconfigure *change, const struct witness_setting *witnes
 static void on_released(struct reconfigure *change, const struct probe *probe)
 {
 	if (probe->id == change->own.id)
-		finish(change, NULL); /* the old witness may well be gone */
+		reconfigure_finish(change, NULL); /* the old witness may well be gone */
 }
 
 /* Removes the pair from the old witness, so that an old image of a member gets no vote there. */
@@ -117,11 +116,28 @@ static void release_former_witness(struct reconfigure *change)
 	    !strcmp(former->address, now->address) ||
 	    (strcmp(former->address, PAIR_HUB) != 0 &&
 	     !memcmp(former->key, now->key, sizeof(now->key)))) {
-		finish(change, NULL);
+		reconfigure_finish(change, NULL);
 		return;
 	}
 	enter(change, RECONFIGURE_RELEASING);
 	ask(change, former, WITNESS_FORGET, on_released);
+}
+
+bool reconfigure_commit(struct reconfigure *change, const struct witness_setting *witness)
+{
+	struct member_record *member = &change->core->state.member;
+
+	if (change->own.addresses.list[0][0])
+		memcpy(member->listen, change->own.addresses.list, sizeof(member->listen));
+	if (!reconfigure_store(change, witness)) {
+		reconfigure_finish(
+			change,
+			"cannot store the change, so this member stops. See the log, and check"
+			" `kedge pair status` after the restart");
+		return false;
+	}
+	close_unused_listeners(change);
+	return true;
 }
 
 static void commit(struct reconfigure *change)
@@ -129,21 +145,17 @@ static void commit(struct reconfigure *change)
 	struct member_record *member = &change->core->state.member;
 
 	if (!reconfigure_is_in_sync(change, change->own.epoch)) {
-		give_up(change, "", NOT_IN_SYNC);
+		reconfigure_give_up(change, "", NOT_IN_SYNC);
 		return;
 	}
 	change->former = witness_setting_of(member);
 	member->generation++;
-	if (change->own.addresses.list[0][0])
-		memcpy(member->listen, change->own.addresses.list, sizeof(member->listen));
-	if (!reconfigure_store(change, change->own.changes_witness ? &change->own.witness
-								   : &change->former)) {
-		finish(change,
-		       "cannot store the change, so this member stops. See the log, and check"
-		       " `kedge pair status` after the restart");
+	member->witness_moves = 0;
+	if (change->own.policy)
+		member->is_available = change->own.policy == POLICY_AVAILABLE;
+	if (!reconfigure_commit(change, change->own.changes_witness ? &change->own.witness
+								    : &change->former))
 		return;
-	}
-	close_unused_listeners(change);
 	enter(change, RECONFIGURE_COMMITTED);
 	settings_send(change, 0, "");
 }
@@ -158,9 +170,10 @@ static bool check_answer(struct reconfigure *change, const struct probe *probe)
 	if (probe->id != own->id)
 		return false;
 	if (probe->error[0])
-		give_up(change, "", probe->error);
+		reconfigure_give_up(change, "", probe->error);
 	else if (probe->reply.kind == REPLY_YES && probe->reply.epoch > own->epoch)
-		give_up(change, "",
+		reconfigure_give_up(
+			change, "",
 			"the witness has recorded a later epoch for this pair, and would refuse the"
 			" next failover. Run `kedge pair switch` to start a new epoch, and try "
 			"again");
@@ -176,7 +189,8 @@ static void on_registered(struct reconfigure *change, const struct probe *probe)
 	if (probe->reply.kind == REPLY_YES)
 		commit(change);
 	else
-		give_up(change, "", "the witness restarted during the change. Try again");
+		reconfigure_give_up(change, "",
+				    "the witness restarted during the change. Try again");
 }
 
 static void on_reply(struct reconfigure *change, const struct settings_message *message)
@@ -189,7 +203,11 @@ static void on_reply(struct reconfigure *change, const struct settings_message *
 	if (change->stage != RECONFIGURE_PROPOSED || message->answers != change->own.id)
 		return;
 	if (message->refusal[0] || !message->is_pending) {
-		give_up(change, "the other member refused: ", message->refusal);
+		reconfigure_give_up(change, "the other member refused: ", message->refusal);
+	} else if (change->own.policy && !message->policy) {
+		reconfigure_give_up(change, "",
+				    "the other member runs kedge 0.5.0 or earlier, which cannot "
+				    "change the policy. Upgrade it first");
 	} else if (change->own.changes_witness && change->own.witness.address[0]) {
 		enter(change, RECONFIGURE_REGISTERING);
 		ask(change, &change->own.witness, WITNESS_REGISTER, on_registered);
@@ -219,7 +237,7 @@ static void on_queried(struct reconfigure *change, const struct probe *probe)
 	if (change->request->witness_token[0] &&
 	    !witness_token_credential(change->request->witness_token, witness->key, member->pair,
 				      witness->credential))
-		give_up(change, "", "out of memory");
+		reconfigure_give_up(change, "", "out of memory");
 	else
 		propose(change);
 }
@@ -247,18 +265,28 @@ static void begin(struct reconfigure *change, struct reconfigure_request *reques
 
 	change->request = request;
 	*own = (struct proposal){.epoch = change->core->election.facts.epoch,
+				 .policy = request->policy,
 				 .changes_witness = request->witness[0] != 0,
 				 .addresses = request->addresses};
 	if (strcmp(request->witness, PAIR_NO_WITNESS) != 0)
 		snprintf(own->witness.address, sizeof(own->witness.address), "%s",
 			 request->witness);
-	enter(change, RECONFIGURE_QUERYING);
+	request->is_local = !reconfigure_is_in_sync(change, own->epoch) ||
+			    change->core->state.member.is_change_pending;
+	enter(change, request->is_local ? RECONFIGURE_RELOCATING : RECONFIGURE_QUERYING);
 	if (RAND_bytes((uint8_t *)&own->id, sizeof(own->id)) != 1 || !own->id)
-		give_up(change, "", "no random number is available");
-	else if (!reconfigure_is_in_sync(change, own->epoch))
-		give_up(change, "", NOT_IN_SYNC);
+		reconfigure_give_up(change, "", "no random number is available");
+	else if (request->is_local && !relocate_is_possible(change))
+		reconfigure_give_up(change, "", NOT_IN_SYNC);
+	else if (change->core->election.connected && !own->changes_witness && !own->policy &&
+		 !own->addresses.list[0][0])
+		reconfigure_give_up(change, "",
+				    "the other member is connected, and reports its own addresses. "
+				    "Run `kedge pair set --address IP:PORT` there");
 	else if (!listen_on_both(change, problem))
-		give_up(change, "", problem);
+		reconfigure_give_up(change, "", problem);
+	else if (request->is_local)
+		relocate_begin(change);
 	else if (own->witness.address[0])
 		ask(change, &own->witness, WITNESS_POLL, on_queried);
 	else
@@ -277,14 +305,12 @@ static void on_request(struct loop_task *task)
 	else if (request->is_dry_run)
 		request->done(request, replace_check(change, &request->addresses));
 	else if (request->invitation)
-		request->done(request,
-			      replace_member(change, &request->addresses, request->invitation));
+		request->done(request, replace_member(change, &request->addresses, request->policy,
+						      request->invitation));
 	else if (change->stage != RECONFIGURE_IDLE || change->other.id)
 		request->done(request,
 			      "cannot change the pair: another `kedge pair set` is running."
 			      " Try again");
-	else if (change->core->state.member.is_change_pending)
-		request->done(request, "cannot change the pair: " NOT_IN_SYNC);
 	else
 		begin(change, request);
 }
@@ -301,10 +327,17 @@ void reconfigure_on_session(struct reconfigure *change)
 	const struct member_record *member = &change->core->state.member;
 
 	change->other.id = 0;
-	interrupt(change, "the connection between the members was interrupted. Try again");
+	if (change->stage != RECONFIGURE_RELOCATING)
+		interrupt(change, "the connection between the members was interrupted. Try again");
 	/* A pair that was never changed sends nothing, so a member of 0.3.0 has nothing to skip. */
 	if (member->generation || member->is_change_pending)
 		settings_send(change, 0, "");
+}
+
+/* A new peer ignores settings until it has received a state, so they are sent again now. */
+void reconfigure_on_peer(struct reconfigure *change)
+{
+	settings_send(change, 0, "");
 }
 
 void reconfigure_stop(struct reconfigure *change)

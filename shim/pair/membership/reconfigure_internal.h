@@ -2,7 +2,8 @@
 /* reconfigure_internal.h - what the files of `kedge pair set` share. The pair's thread only.
  *
  * reconfigure.c is the coordinator, reconfigure_peer.c handles the other member's messages,
- * reconfigure_wire.c encodes them, and reconfigure_probe.c does what blocks. */
+ * reconfigure_wire.c encodes them, and reconfigure_probe.c does what blocks.  relocate.c changes
+ * addresses without the other member. */
 #ifndef SHIM_PAIR_MEMBERSHIP_RECONFIGURE_INTERNAL_H
 #define SHIM_PAIR_MEMBERSHIP_RECONFIGURE_INTERNAL_H
 
@@ -13,12 +14,29 @@ struct settings_message {
 	uint8_t member[PAIR_ID_BYTES];
 	uint64_t generation;
 	struct witness_setting witness;
+	uint64_t witness_moves;
+	enum pair_policy policy;
 	struct addresses addresses;
 	struct proposal proposal;
 	bool is_pending;
 	uint64_t answers;
 	char refusal[PAIR_PROBLEM_BYTES];
 };
+
+/* --- reconfigure.c ---------------------------------------------------------------------------- */
+
+/* Answers the request. */
+void reconfigure_finish(struct reconfigure *change, const char *error);
+/* Aborts a change that is not committed yet. */
+void reconfigure_give_up(struct reconfigure *change, const char *prefix, const char *cause);
+/* Stores the new addresses of this member with this witness.  False: the request has failed. */
+bool reconfigure_commit(struct reconfigure *change, const struct witness_setting *witness);
+
+/* --- relocate.c ------------------------------------------------------------------------------- */
+
+/* Whether the request could consist of new addresses only. */
+bool relocate_is_possible(const struct reconfigure *change);
+void relocate_begin(struct reconfigure *change);
 
 /* --- reconfigure_wire.c ----------------------------------------------------------------------- */
 
@@ -56,6 +74,8 @@ void probe_start(struct reconfigure *change, struct probe *probe);
 bool reconfigure_is_in_sync(const struct reconfigure *change, uint64_t epoch);
 /* Makes the state durable with this witness, and uses the witness. False: the process ends. */
 bool reconfigure_store(struct reconfigure *change, const struct witness_setting *witness);
+/* Dials the stored addresses of the other member from now on. */
+void reconfigure_connect(struct reconfigure *change);
 /* Adopts the settings in a message, and checks its proposal.  False: the process ends. */
 bool reconfigure_participate(struct reconfigure *change, const struct settings_message *message);
 

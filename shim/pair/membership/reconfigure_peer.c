@@ -34,8 +34,11 @@ bool reconfigure_store(struct reconfigure *change, const struct witness_setting 
 			 LOG_STRING("witness", member->witness[0] ? member->witness : "none"));
 		e = pair_witness_restart(change->witness);
 	}
-	if (!e)
+	if (!e) {
+		core_apply_policy(change->core);
+		core_publish_status(change->core);
 		return true;
+	}
 	log_error("cannot store the settings of the pair; this member stops",
 		  LOG_STRING("error", problem));
 	change->core->is_fatal = true;
@@ -43,7 +46,7 @@ bool reconfigure_store(struct reconfigure *change, const struct witness_setting 
 	return false;
 }
 
-static void connect_to_others(struct reconfigure *change)
+void reconfigure_connect(struct reconfigure *change)
 {
 	const char *list[TRANSPORT_ADDRESSES_MAX + 1];
 
@@ -79,10 +82,12 @@ static void on_checked(struct reconfigure *change, const struct probe *probe)
 		return;
 	}
 	member->is_change_pending = true;
+	member->is_policy_pending =
+		change->other.policy == (member->is_available ? POLICY_SAFE : POLICY_AVAILABLE);
 	memcpy(member->others, both.list, sizeof(member->others));
 	if (!reconfigure_store(change, &current))
 		return;
-	connect_to_others(change);
+	reconfigure_connect(change);
 	settings_send(change, probe->id, "");
 }
 
@@ -113,27 +118,53 @@ static bool is_newer(const struct member_record *member, const struct settings_m
 	       (message->generation == member->generation && member->index == 1);
 }
 
+static bool has_newer_witness(const struct member_record *member,
+			      const struct settings_message *message)
+{
+	if (message->generation == member->generation &&
+	    message->witness_moves != member->witness_moves &&
+	    !memcmp(message->witness.key, member->witness_key, sizeof(member->witness_key)))
+		return message->witness_moves > member->witness_moves;
+	return is_newer(member, message);
+}
+
+static bool is_available_after(const struct member_record *member,
+			       const struct settings_message *message)
+{
+	if (message->policy && is_newer(member, message))
+		return message->policy == POLICY_AVAILABLE;
+	/* The coordinator has committed, and was downgraded to 0.5.0, which sends no policy. */
+	if (member->is_policy_pending && message->generation > member->generation)
+		return !member->is_available;
+	return member->is_available;
+}
+
 /* The other member has no undecided change that this member accepted, so its settings are final. */
 static bool follow(struct reconfigure *change, const struct settings_message *message)
 {
 	struct member_record *member = &change->core->state.member;
 	struct witness_setting current = witness_setting_of(member);
 	const struct witness_setting *witness =
-		is_newer(member, message) ? &message->witness : &current;
+		has_newer_witness(member, message) ? &message->witness : &current;
+	uint64_t moves = witness == &current ? member->witness_moves : message->witness_moves;
+	bool is_available = is_available_after(member, message);
 	bool has_moved =
 		memcmp(member->others, message->addresses.list, sizeof(member->others)) != 0;
 
 	if (!has_moved && !member->is_change_pending && message->generation <= member->generation &&
+	    is_available == member->is_available && moves == member->witness_moves &&
 	    !memcmp(witness, &current, sizeof(current)))
 		return true;
 	if (message->generation > member->generation)
 		member->generation = message->generation;
-	member->is_change_pending = false;
+	member->witness_moves = moves;
+	member->is_available = is_available;
+	member->is_change_pending = member->is_policy_pending = false;
 	memcpy(member->others, message->addresses.list, sizeof(member->others));
 	if (!reconfigure_store(change, witness))
 		return false;
 	if (has_moved)
-		connect_to_others(change);
+		reconfigure_connect(change);
 	return true;
 }
 

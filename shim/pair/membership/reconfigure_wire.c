@@ -41,6 +41,9 @@ void settings_send(struct reconfigure *change, uint64_t answers, const char *ref
 	message.member = (ProtobufCBinaryData){PAIR_ID_BYTES, member->id};
 	message.generation = member->generation;
 	message.witness = &witness;
+	message.witness_moves = member->witness_moves;
+	message.policy = member->is_available ? KEDGE__SETTINGS__POLICY__AVAILABLE
+					      : KEDGE__SETTINGS__POLICY__SAFE;
 	message.n_addresses = addresses_list(member->listen, addresses);
 	message.addresses = (char **)(uintptr_t)addresses;
 	message.pending = member->is_change_pending;
@@ -49,6 +52,7 @@ void settings_send(struct reconfigure *change, uint64_t answers, const char *ref
 	if (stage == RECONFIGURE_PROPOSED || stage == RECONFIGURE_REGISTERING) {
 		proposal.id = own->id;
 		proposal.epoch = own->epoch;
+		proposal.policy = (Kedge__Settings__Policy)own->policy;
 		proposal.witness = own->changes_witness ? &new_witness : NULL;
 		proposal.n_addresses = addresses_list(own->addresses.list, new_addresses);
 		proposal.addresses = (char **)(uintptr_t)new_addresses;
@@ -83,12 +87,19 @@ static bool decode_addresses(char **list, size_t count, struct addresses *to)
 	return true;
 }
 
+static bool decode_policy(Kedge__Settings__Policy policy, enum pair_policy *to)
+{
+	*to = (enum pair_policy)policy;
+	return (unsigned)policy <= POLICY_AVAILABLE;
+}
+
 static bool decode_proposal(const Kedge__Settings__Proposal *proposal, struct proposal *to)
 {
 	to->id = proposal->id;
 	to->epoch = proposal->epoch;
 	to->changes_witness = proposal->witness != NULL;
-	return to->id && (!proposal->witness || decode_witness(proposal->witness, &to->witness)) &&
+	return to->id && decode_policy(proposal->policy, &to->policy) &&
+	       (!proposal->witness || decode_witness(proposal->witness, &to->witness)) &&
 	       decode_addresses(proposal->addresses, proposal->n_addresses, &to->addresses);
 }
 
@@ -98,6 +109,7 @@ bool settings_decode(struct bytes bytes, struct settings_message *ret_message)
 		kedge__settings__settings__unpack(NULL, bytes.size, bytes.data);
 	struct settings_message message = {0};
 	bool ok = in && in->member.len == PAIR_ID_BYTES &&
+		  decode_policy(in->policy, &message.policy) &&
 		  decode_witness(in->witness, &message.witness) &&
 		  decode_addresses(in->addresses, in->n_addresses, &message.addresses) &&
 		  (!in->proposal || decode_proposal(in->proposal, &message.proposal));
@@ -105,6 +117,7 @@ bool settings_decode(struct bytes bytes, struct settings_message *ret_message)
 	if (ok) {
 		memcpy(message.member, in->member.data, PAIR_ID_BYTES);
 		message.generation = in->generation;
+		message.witness_moves = in->witness_moves;
 		message.is_pending = in->pending;
 		message.answers = in->answers;
 		snprintf(message.refusal, sizeof(message.refusal), "%s", in->refusal);

@@ -6,7 +6,6 @@
 
 #include "shim/base/list.h"
 #include "shim/pair/membership/membership.h"
-#include "shim/pair/membership/reconfigure.h"
 #include "shim/pair/transport/dial.h"
 
 #include <string.h>
@@ -70,7 +69,7 @@ const char *replace_check(struct reconfigure *change, const struct addresses *ad
 }
 
 const char *replace_member(struct reconfigure *change, const struct addresses *addresses,
-			   struct buffer *token)
+			   enum pair_policy policy, struct buffer *token)
 {
 	static char problem[PAIR_PROBLEM_BYTES];
 	struct member_record member = change->core->state.member;
@@ -83,7 +82,10 @@ const char *replace_member(struct reconfigure *change, const struct addresses *a
 		return problem;
 	if (moves)
 		memcpy(member.listen, addresses->list, sizeof(member.listen));
-	member.is_change_pending = false; /* only the old member knew the outcome */
+	/* Only the old member knew the outcome. */
+	member.is_change_pending = member.is_policy_pending = false;
+	if (policy)
+		member.is_available = policy == POLICY_AVAILABLE;
 	if (pair_invite(&member, token, problem))
 		return problem;
 	change->core->state.member = member;

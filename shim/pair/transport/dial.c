@@ -2,6 +2,7 @@
 /* dial.c - the keys, listening sockets and outgoing connections of the transport. */
 #include "shim/pair/transport/dial.h"
 
+#include "shim/base/log.h"
 #include "shim/net/host_port.h"
 #include "shim/pair/transport/addresses.h"
 #include "shim/pair/transport/transport_internal.h"
@@ -16,6 +17,7 @@
 #define EAGER_FAILURES 20 /* this many failures are retried at the next heartbeat */
 #define CALM_BEATS 8	  /* heartbeats between later retries */
 #define CALL_BACK_BEATS 4	  /* without a connection; then the non-choosing member dials too */
+#define VIRTUAL_BEATS 12 /* without a session; then the virtual IP is dialed too */
 #define BACKLOG 16
 
 /* --- keys ------------------------------------------------------------------------------------- */
@@ -66,6 +68,29 @@ static enum err parse(const char *text, struct dial_address *ret_address, char *
 	return ERR_BAD_MEMBER_URLS;
 }
 
+static bool is_same(const struct dial_address *a, const struct dial_address *b)
+{
+	return a->place_bytes == b->place_bytes && !memcmp(&a->place, &b->place, a->place_bytes);
+}
+
+static bool is_bound_to(const struct transport_listener *listener, const char *text)
+{
+	struct dial_address wanted = {0};
+	char problem[TRANSPORT_PROBLEM_BYTES];
+
+	return !parse(text, &wanted, problem) && is_same(&listener->address, &wanted);
+}
+
+/* Combines the virtual IP with the port of another address. */
+static const char *virtual_address(const struct transport *transport,
+				   const struct dial_address *like, char text[HOST_PORT_BYTES])
+{
+	char host[INET6_ADDRSTRLEN];
+
+	return host_port_join(transport->virtual_ip, host_port_of_socket(&like->place, host), text,
+			      HOST_PORT_BYTES);
+}
+
 /* --- incoming connections --------------------------------------------------------------------- */
 
 static void set_prompt(int fd)
@@ -80,6 +105,7 @@ static void on_caller(uv_poll_t *poll, int status, int events)
 	struct transport_listener *listener = container_of(poll, struct transport_listener, poll);
 	struct sockaddr_storage place = {0};
 	socklen_t place_bytes = sizeof(place);
+	struct transport_conn *conn;
 	char address[64];
 	int fd = accept4(listener->fd, (struct sockaddr *)&place, &place_bytes,
 			 SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -90,13 +116,18 @@ static void on_caller(uv_poll_t *poll, int status, int events)
 		return;
 	set_prompt(fd);
 	host_port_of_socket(&place, address); /* The port is random, so it is left out. */
-	transport_add(listener->transport, fd, -1, address);
+	conn = transport_add(listener->transport, fd, -1, address);
+	if (conn)
+		conn->is_virtual = listener == listener->transport->virtual_listener;
 }
+
+/* Only LISTEN_NEW requires that the machine has the address. */
+enum listen_kind { LISTEN_STORED, LISTEN_NEW, LISTEN_VIRTUAL };
 
 /* An address that this machine does not have must not prevent the start.  The socket is bound
  * anyway, and accepts connections as soon as the address is assigned. */
 static int bind_to(struct transport *transport, int fd, const struct dial_address *address,
-		   const char *text)
+		   const char *text, enum listen_kind kind)
 {
 	const struct sockaddr *place = (const struct sockaddr *)&address->place;
 	bool is_six = address->place.ss_family == AF_INET6;
@@ -104,18 +135,13 @@ static int bind_to(struct transport *transport, int fd, const struct dial_addres
 
 	if (!bind(fd, place, address->place_bytes))
 		return 0;
-	if (errno != EADDRNOTAVAIL ||
+	if (errno != EADDRNOTAVAIL || kind == LISTEN_NEW ||
 	    setsockopt(fd, is_six ? IPPROTO_IPV6 : IPPROTO_IP, is_six ? IPV6_FREEBIND : IP_FREEBIND,
 		       &yes, sizeof(yes)) ||
 	    bind(fd, place, address->place_bytes))
 		return -1;
-	transport_problem(
-		transport, text,
-		"this machine does not have the address, so the other member cannot connect to"
-		" it. Assign the address to the machine again. To change addresses, run `kedge"
-		" pair set --address IP:PORT` while the members are connected, or `kedge pair "
-		"replace"
-		" --address IP:PORT` at the leader");
+	if (kind == LISTEN_STORED)
+		transport_problem(transport, text, "this machine does not have the address");
 	return 0;
 }
 
@@ -128,7 +154,7 @@ static const char *remedy_for(int error)
 	return "";
 }
 
-static enum err listen_at(struct transport *transport, const char *text, bool must_have,
+static enum err listen_at(struct transport *transport, const char *text, enum listen_kind kind,
 			  char *problem)
 {
 	struct dial_address address = {0};
@@ -141,9 +167,7 @@ static enum err listen_at(struct transport *transport, const char *text, bool mu
 		return e;
 	fd = socket(address.place.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)) ||
-	    (must_have ? bind(fd, (const struct sockaddr *)&address.place, address.place_bytes)
-		       : bind_to(transport, fd, &address, text)) ||
-	    listen(fd, BACKLOG)) {
+	    bind_to(transport, fd, &address, text, kind) || listen(fd, BACKLOG)) {
 		snprintf(problem, TRANSPORT_PROBLEM_BYTES,
 			 "cannot listen on %.80s for the other member: %s%s", text, strerror(errno),
 			 remedy_for(errno));
@@ -159,7 +183,11 @@ static enum err listen_at(struct transport *transport, const char *text, bool mu
 	}
 	listener->transport = transport;
 	listener->fd = fd;
-	transport->listeners[transport->listener_count++] = listener;
+	listener->address = address;
+	if (kind == LISTEN_VIRTUAL)
+		transport->virtual_listener = listener;
+	else
+		transport->listeners[transport->listener_count++] = listener;
 	uv_poll_start(&listener->poll, UV_READABLE, on_caller);
 	return ERR_OK;
 }
@@ -173,19 +201,42 @@ static void free_listener(uv_handle_t *handle)
 	free(listener);
 }
 
-static void close_listener(struct transport *transport, size_t index)
+static void stop_listener(struct transport_listener *listener)
 {
-	struct transport_listener *listener = transport->listeners[index];
-
-	transport->listeners[index] = transport->listeners[--transport->listener_count];
+	if (!listener)
+		return;
 	uv_poll_stop(&listener->poll);
 	uv_close((uv_handle_t *)&listener->poll, free_listener);
+}
+
+static void close_listener(struct transport *transport, size_t index)
+{
+	stop_listener(transport->listeners[index]);
+	transport->listeners[index] = transport->listeners[--transport->listener_count];
+}
+
+/* The pair works without this listener, so a failure is only logged. */
+static void listen_at_virtual_ip(struct transport *transport)
+{
+	char text[HOST_PORT_BYTES] = "", problem[TRANSPORT_PROBLEM_BYTES];
+
+	if (transport->virtual_ip[0] && transport->listener_count)
+		virtual_address(transport, &transport->listeners[0]->address, text);
+	if (text[0] && transport->virtual_listener &&
+	    is_bound_to(transport->virtual_listener, text))
+		return;
+	stop_listener(transport->virtual_listener);
+	transport->virtual_listener = NULL;
+	if (text[0] && listen_at(transport, text, LISTEN_VIRTUAL, problem))
+		log_info("pair: not listening at the virtual IP", LOG_STRING("why", problem));
 }
 
 void dial_close(struct transport *transport)
 {
 	while (transport->listener_count)
 		close_listener(transport, 0);
+	stop_listener(transport->virtual_listener);
+	transport->virtual_listener = NULL;
 }
 
 enum err dial_open(struct transport *transport, const struct transport_config *config,
@@ -208,20 +259,40 @@ enum err dial_open(struct transport *transport, const struct transport_config *c
 				 "a member has at most %d addresses", TRANSPORT_ADDRESSES_MAX);
 			return ERR_BAD_MEMBER_URLS;
 		}
-		e = listen_at(transport, *listen, false, problem);
+		e = listen_at(transport, *listen, LISTEN_STORED, problem);
+	}
+	if (!e && config->virtual_ip) {
+		snprintf(transport->virtual_ip, sizeof(transport->virtual_ip), "%s",
+			 config->virtual_ip);
+		listen_at_virtual_ip(transport);
 	}
 	return e;
 }
 
 /* --- outgoing connections --------------------------------------------------------------------- */
 
+/* This machine may have received the peer's former address.  It would then reject its own key, and
+ * conclude that one of the members was replaced. */
+static bool is_own(const struct transport *transport, size_t index)
+{
+	const struct dial_address *address = &transport->others[index];
+	bool listens = index == VIRTUAL_INDEX;
+
+	for (size_t i = 0; i < transport->listener_count; i++)
+		listens |= is_same(&transport->listeners[i]->address, address);
+	return listens && addresses_is_local(&address->place, address->place_bytes);
+}
+
 static void dial(struct transport *transport, size_t index)
 {
 	struct dial_address *address = &transport->others[index];
-	int fd = socket(address->place.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	char host[INET6_ADDRSTRLEN], text[64];
+	int fd;
 
+	if (is_own(transport, index))
+		return;
 	host_port_join(host, host_port_of_socket(&address->place, host), text, sizeof(text));
+	fd = socket(address->place.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0) {
 		transport_problem(transport, text, strerror(errno));
 		return;
@@ -229,7 +300,8 @@ static void dial(struct transport *transport, size_t index)
 	set_prompt(fd);
 	if (connect(fd, (const struct sockaddr *)&address->place, address->place_bytes) &&
 	    errno != EINPROGRESS) {
-		transport_problem(transport, text, strerror(errno));
+		if (index != VIRTUAL_INDEX)
+			transport_problem(transport, text, strerror(errno));
 		close(fd);
 		address->failures++;
 		return;
@@ -237,40 +309,46 @@ static void dial(struct transport *transport, size_t index)
 	transport_add(transport, fd, (int)index, text);
 }
 
+static void dial_if_due(struct transport *transport, size_t index)
+{
+	struct dial_address *address = &transport->others[index];
+
+	if (address->is_dialled)
+		return;
+	if (address->rest_beats) {
+		address->rest_beats--;
+		return;
+	}
+	address->rest_beats = address->failures < EAGER_FAILURES ? 0 : CALM_BEATS;
+	dial(transport, index);
+}
+
+/* A peer whose port is unknown probably uses the same one as this member. */
+static void dial_virtual_ip(struct transport *transport)
+{
+	char text[HOST_PORT_BYTES], problem[TRANSPORT_PROBLEM_BYTES];
+
+	if (!transport->other_count && !transport->listener_count)
+		return;
+	virtual_address(transport,
+			transport->other_count ? transport->others
+					       : &transport->listeners[0]->address,
+			text);
+	if (!parse(text, &transport->others[VIRTUAL_INDEX], problem))
+		dial_if_due(transport, VIRTUAL_INDEX);
+}
+
 void dial_missing(struct transport *transport)
 {
 	if (!transport->is_chooser && transport->unconnected_beats < CALL_BACK_BEATS)
 		return;
-	for (size_t i = 0; i < transport->other_count; i++) {
-		struct dial_address *address = &transport->others[i];
-
-		if (address->is_dialled)
-			continue;
-		if (address->rest_beats) {
-			address->rest_beats--;
-			continue;
-		}
-		address->rest_beats = address->failures < EAGER_FAILURES ? 0 : CALM_BEATS;
-		dial(transport, i);
-	}
+	for (size_t i = 0; i < transport->other_count; i++)
+		dial_if_due(transport, i);
+	if (transport->virtual_ip[0] && transport->idle_beats >= VIRTUAL_BEATS)
+		dial_virtual_ip(transport);
 }
 
 /* --- changes at run time ---------------------------------------------------------------------- */
-
-static bool is_same(const struct dial_address *a, const struct dial_address *b)
-{
-	return a->place_bytes == b->place_bytes && !memcmp(&a->place, &b->place, a->place_bytes);
-}
-
-static bool is_bound_to(const struct transport_listener *listener, const char *text)
-{
-	struct dial_address bound = {.place_bytes = sizeof(bound.place)}, wanted = {0};
-	char problem[TRANSPORT_PROBLEM_BYTES];
-
-	return !parse(text, &wanted, problem) &&
-	       !getsockname(listener->fd, (struct sockaddr *)&bound.place, &bound.place_bytes) &&
-	       is_same(&bound, &wanted);
-}
 
 enum err dial_set_listen(struct transport *transport, const char *const *addresses,
 			 char problem[TRANSPORT_PROBLEM_BYTES])
@@ -290,7 +368,8 @@ enum err dial_set_listen(struct transport *transport, const char *const *address
 	}
 	for (size_t i = 0; addresses[i] && !e; i++)
 		if (!is_open[i])
-			e = listen_at(transport, addresses[i], true, problem);
+			e = listen_at(transport, addresses[i], LISTEN_NEW, problem);
+	listen_at_virtual_ip(transport);
 	return e;
 }
 
@@ -315,6 +394,8 @@ void dial_set_others(struct transport *transport, const char *const *addresses)
 	list_for_each (node, &transport->conns) {
 		struct transport_conn *conn = container_of(node, struct transport_conn, node);
 
+		if (conn->dialled == VIRTUAL_INDEX)
+			continue;
 		if (conn->dialled >= 0)
 			conn->dialled = index_of(others, count, &transport->others[conn->dialled]);
 		if (conn->dialled >= 0)

@@ -117,7 +117,16 @@ static bool is_usable(const struct transport_conn *conn)
 	return conn->is_greeted && conn->is_fit;
 }
 
-/* Returns the usable connection with the most recently confirmed heartbeat. */
+static bool is_better(const struct transport_conn *conn, const struct transport_conn *than,
+		      unsigned by_beats)
+{
+	if (conn->is_virtual != than->is_virtual)
+		return than->is_virtual;
+	return conn->confirmed >= than->confirmed + by_beats;
+}
+
+/* Returns the usable connection with the most recently confirmed heartbeat.  Direct connections
+ * come first. */
 static struct transport_conn *best(struct transport *transport)
 {
 	struct transport_conn *found = NULL;
@@ -125,7 +134,7 @@ static struct transport_conn *best(struct transport *transport)
 	list_for_each (node, &transport->conns) {
 		struct transport_conn *conn = container_of(node, struct transport_conn, node);
 
-		if (is_usable(conn) && (!found || conn->confirmed > found->confirmed))
+		if (is_usable(conn) && (!found || is_better(conn, found, 1)))
 			found = conn;
 	}
 	return found;
@@ -138,7 +147,7 @@ static void choose(struct transport *transport)
 
 	if (!transport->is_chooser || !conn || transport->is_stalled || conn == transport->active)
 		return;
-	if (!transport->active || transport->active->confirmed + LAGGING_BEATS <= conn->confirmed)
+	if (!transport->active || is_better(conn, transport->active, LAGGING_BEATS))
 		begin_session(conn, random_number());
 }
 
@@ -166,22 +175,35 @@ static void on_broken_for_long(struct loop_timer *timer)
 
 /* --- heartbeats ------------------------------------------------------------------------------- */
 
-static bool has_no_connection(const struct transport *transport)
+static bool has_no_direct_connection(const struct transport *transport)
 {
-	list_for_each (node, &transport->conns)
-		if (container_of(node, struct transport_conn, node)->is_greeted)
+	list_for_each (node, &transport->conns) {
+		const struct transport_conn *conn = container_of(node, struct transport_conn, node);
+
+		if (conn->is_greeted && !conn->is_virtual)
 			return false;
+	}
 	return true;
 }
 
-/* Closes connections that have not completed the handshake in time. */
+/* Any device may have the virtual IP, so a failure there says nothing about the peer. */
+static void note_failure(struct transport_conn *conn, const char *why)
+{
+	if (!conn->is_virtual)
+		transport_problem(conn->transport, conn->address, why);
+}
+
+/* Closes connections that have not completed the handshake in time, or are no longer needed. */
 static void age(struct transport *transport)
 {
 	list_for_each_safe (node, after, &transport->conns) {
 		struct transport_conn *conn = container_of(node, struct transport_conn, node);
 
 		if (!conn->is_greeted && ++conn->age_beats > GREETING_BEATS) {
-			transport_problem(transport, conn->address, "the handshake timed out");
+			note_failure(conn, "the handshake timed out");
+			transport_drop(conn);
+		} else if (conn->is_virtual && transport->is_chooser && transport->active &&
+			   conn != transport->active) {
 			transport_drop(conn);
 		}
 	}
@@ -196,7 +218,7 @@ static void on_beat(struct loop_timer *timer)
 	transport->number++;
 	transport->is_stalled = stalled_ms >= TRANSPORT_STALLED_MS;
 	transport->unconnected_beats =
-		has_no_connection(transport) ? transport->unconnected_beats + 1 : 0;
+		has_no_direct_connection(transport) ? transport->unconnected_beats + 1 : 0;
 	transport->idle_beats = transport->session ? 0 : transport->idle_beats + 1;
 	age(transport);
 	list_for_each (node, &transport->conns) {
@@ -285,7 +307,7 @@ static void on_broken(struct frame_conn *framed, const char *why)
 	if (conn->dialled >= 0 && !conn->is_greeted)
 		transport->others[conn->dialled].failures++;
 	if (why[0])
-		transport_problem(transport, conn->address, handshake_explain(conn, why));
+		note_failure(conn, handshake_explain(conn, why));
 	if (handshake_is_unknown(conn, why) && transport->config.on_unknown)
 		transport->config.on_unknown(transport->config.context);
 	transport_drop(conn);
@@ -340,7 +362,8 @@ static void make_room(struct transport *transport)
 		transport_drop(oldest);
 }
 
-void transport_add(struct transport *transport, int fd, int dialled, const char *address)
+struct transport_conn *transport_add(struct transport *transport, int fd, int dialled,
+				     const char *address)
 {
 	struct transport_conn *conn = calloc(1, sizeof(*conn));
 	const struct frame_conn_config config = {
@@ -350,16 +373,18 @@ void transport_add(struct transport *transport, int fd, int dialled, const char 
 	make_room(transport);
 	if (!conn || frame_conn_new(&config, fd, dialled >= 0, &conn->framed)) {
 		free(conn);
-		return;
+		return NULL;
 	}
 	conn->transport = transport;
 	conn->dialled = dialled;
+	conn->is_virtual = dialled == VIRTUAL_INDEX;
 	conn->is_fit = false;
 	snprintf(conn->address, sizeof(conn->address), "%s", address);
 	list_append(&transport->conns, &conn->node);
 	transport->handles++;
 	if (dialled >= 0)
 		transport->others[dialled].is_dialled = true;
+	return conn;
 }
 
 enum err transport_new(const struct transport_config *config, struct transport **ret_transport,
@@ -373,6 +398,7 @@ enum err transport_new(const struct transport_config *config, struct transport *
 	transport->config = *config;
 	transport->config.key = bytes_of(NULL, 0);
 	transport->config.listen = transport->config.others = NULL;
+	transport->config.virtual_ip = NULL;
 	transport->process_id = random_number();
 	transport->beat.fn = on_beat;
 	transport->broken.fn = on_broken_for_long;

@@ -18,6 +18,10 @@
  * - All connections broke, and none came back within TRANSPORT_BROKEN_MS.
  * - It reports that it has been stuck on its disk for TRANSPORT_STALLED_MS.
  *
+ * Members that no longer know each other's addresses meet at their virtual IP.  Both listen there,
+ * and the one that does not have it connects.  That address can move at any time, so the session
+ * leaves it as soon as another connection works.
+ *
  * Ownership: transport_new(), then transport_free().  The configuration is copied, except for the
  * loop.
  * Threads: transport_send() and transport_session() from any; everything else, including all
@@ -69,6 +73,7 @@ struct transport_config {
 	uint8_t other[KEY_FINGERPRINT_BYTES];
 	const char *const *listen; /* "10.0.0.1:2392", "[fd00::1]:2392"; NULL-terminated */
 	const char *const *others; /* the peer's addresses; NULL-terminated, may be empty */
+	const char *virtual_ip;	   /* without a port; NULL or "": none */
 	unsigned beat_ms;	   /* 0: TRANSPORT_BEAT_MS */
 	uint32_t version;	   /* of the protocol, for tests; 0: the current version */
 	struct transport_receiver receivers[TRANSPORT_CHANNELS];

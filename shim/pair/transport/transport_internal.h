@@ -8,12 +8,14 @@
 #include "shim/pair/transport/frame.h"
 #include "shim/pair/transport/transport.h"
 
+#include <netinet/in.h>
 #include <sys/socket.h>
 
 #define TRANSPORT_VERSION 1
 #define TRANSPORT_VERSION_OLDEST 1
 #define UNRECOGNIZED_CAUSE "one of the machines was replaced or belongs to another pair"
 #define TRANSPORT_STRANGERS_MAX 16 /* connections without a hello; the oldest is closed */
+#define VIRTUAL_INDEX TRANSPORT_ADDRESSES_MAX /* of the virtual IP in transport.others */
 
 /* One connection. */
 struct transport_conn {
@@ -21,6 +23,7 @@ struct transport_conn {
 	struct transport *transport;
 	struct frame_conn *framed;
 	int dialled;	     /* the index of the peer's address; -1: an incoming connection */
+	bool is_virtual;     /* one end is the virtual IP */
 	bool is_greeted;     /* the peer's hello was accepted */
 	bool is_fit;	     /* the peer's newest heartbeat says that its disk responds */
 	unsigned age_beats;  /* heartbeats spent waiting for the hello */
@@ -42,6 +45,7 @@ struct dial_address {
 struct transport_listener {
 	uv_poll_t poll;
 	struct transport *transport;
+	struct dial_address address;
 	int fd;
 };
 
@@ -54,17 +58,19 @@ struct transport {
 	unsigned handles; /* connections not freed yet; the last one frees the transport */
 	uint64_t process_id;
 
-	struct dial_address others[TRANSPORT_ADDRESSES_MAX];
-	size_t other_count;
+	struct dial_address others[TRANSPORT_ADDRESSES_MAX + 1];
+	size_t other_count; /* without the virtual IP */
 	struct transport_listener *listeners[TRANSPORT_ADDRESSES_MAX];
 	size_t listener_count;
+	char virtual_ip[INET6_ADDRSTRLEN];
+	struct transport_listener *virtual_listener; /* or NULL */
 	struct list conns;
 
 	struct loop_timer beat;
 	struct loop_timer broken;
 	uint64_t number;	    /* of the newest own heartbeat */
 	uint64_t confirmed;	    /* the newest one that the peer confirmed on any connection */
-	unsigned unconnected_beats; /* heartbeats since a connection last had a hello */
+	unsigned unconnected_beats; /* heartbeats since a direct connection had a hello */
 	unsigned idle_beats;	    /* heartbeats since the last session */
 	/* The heartbeat at the peer's first report of a duplicate; 0: none since the last
 	 * session. */
@@ -81,8 +87,9 @@ struct transport {
 };
 
 /* --- transport.c ------------------------------------------------------------------------------ */
-/* A new connection; takes the socket. */
-void transport_add(struct transport *transport, int fd, int dialled, const char *address);
+/* A new connection; takes the socket.  Returns NULL without memory. */
+struct transport_conn *transport_add(struct transport *transport, int fd, int dialled,
+				     const char *address);
 /* Records and logs why a connection failed, unless the reason is unchanged. */
 void transport_problem(struct transport *transport, const char *address, const char *why);
 

@@ -393,7 +393,7 @@ static struct election election_left_with(struct election_facts facts, int secon
 	struct election election;
 
 	election_init(&election, 0, &facts, 10);
-	election_set_available(&election);
+	election_set_available(&election, true);
 	election_connected(&election, 1);
 	election_disconnected(&election);
 	for (int i = 0; i < seconds; i++) {
