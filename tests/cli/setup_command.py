@@ -213,8 +213,12 @@ def grow_to_a_pair(first, hub):
     other_hub = hub.sh("mkdir /root/other; kedge site add berlin --data-dir /root/other --address 10.0.0.9:2400")
     first.refuses("k3s -", "another site or hub", other_hub)
     first.sh("ip address flush eth0; ip address add 10.0.0.77/24 dev eth0")
-    first.refuses("k3s", "does not have that address")
+    moved = first.setup("k3s")["token"]
+    check("a new address needs a new token", moved != report["token"])
+    check("so does a new policy", first.setup("k3s --policy available")["token"] != moved)
     first.sh("ip address flush eth0; ip address add 10.0.0.1/24 dev eth0")
+    report = first.setup("k3s")
+    check("the policy stays, and has its cost", "can run twice" in " ".join(report["choices"]), report)
     return report["token"]
 
 
@@ -237,6 +241,8 @@ def join(second, first, token):
     check("the k3s token is private", second.sh(f"stat -c %a {K3S_TOKEN}") == "600\n")
     check("the second machine needs no change", second.setup("k3s -", token)["changes"] == [])
     check("a complete pair prints no token", "token" not in first.setup("k3s"))
+    check("the second machine can change the policy", len(second.setup("k3s --policy safe")["changes"]) == 1)
+    check("the first one has it too", json.loads(first.sh("kedge pair status --output json"))["policy"] == "safe")
 
 
 def stale_token(host, stale, fresh):

@@ -45,7 +45,9 @@ const struct command setup_commands[] = {
 			   "command prints a token. On the second machine, pass only that token, "
 			   "which includes the options.\n"
 			   "A later run keeps the options of earlier runs, so you can add a hub, a "
-			   "second machine or an option at any time.",
+			   "second machine or an option at any time. If the addresses of a pair "
+			   "have changed, repeat the command on each machine with the new "
+			   "--virtual-ip and --witness.",
 		.examples = "# A single machine without a hub\n"
 			    "kedge setup k3s\n"
 			    "# The first machine of a pair, with the token from the hub\n"
@@ -63,6 +65,14 @@ const struct command setup_commands[] = {
 			FLAG("--address", "IP:PORT[,IP:PORT]",
 			     "Where the other machine reaches this one. Default: port 2392 of this "
 			     "machine's address in the network of the virtual IP."),
+			FLAG("--peer-address", "IP:PORT[,IP:PORT]",
+			     "The other machine's new address, if the two do not find each other "
+			     "through the virtual IP."),
+			FLAG("--policy", "safe|available",
+			     "Whether a machine that reaches neither its peer nor the witness "
+			     "stops (safe, the default), or serves and risks a split brain "
+			     "(available).",
+			     .kind = FLAG_CHOICE),
 			SWITCH("--flash",
 			       "Reduce the wear of flash storage: defer Events and heartbeats."),
 			SWITCH("--metered", "Reduce the idle traffic to the hub."),

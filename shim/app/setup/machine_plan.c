@@ -4,6 +4,7 @@
 #include "shim/app/cli/paste.h"
 #include "shim/app/setup/k3s_config.h"
 #include "shim/app/setup/k3s_token.h"
+#include "shim/app/setup/pair_changes.h"
 #include "shim/app/setup/pair_steps.h"
 #include "shim/base/pasted.h"
 #include "sync/enrol/token.h"
@@ -72,6 +73,8 @@ static bool check_flags(const struct setup *setup, const struct machine_plan *pl
 	} rules[] = {
 		{"--witness", is_first, on_first},
 		{"--witness-token-file", is_first, on_first},
+		{"--policy", is_first, on_first},
+		{"--peer-address", plan->is_member, "on a machine that belongs to a pair"},
 		{"--promote-from-hub", plan->options.virtual_ip,
 		 "to a pair, which needs --virtual-ip"},
 		{"--address", plan->options.virtual_ip, "to a pair, which needs --virtual-ip"},
@@ -102,7 +105,7 @@ bool machine_plan_make(struct setup *setup, struct machine_plan *plan)
 	       site_options_load(setup, json_object_get(plan->setup_token, "options"),
 				 plan->is_member, &plan->options) &&
 	       check_flags(setup, plan) && pair_steps_plan(setup, plan) &&
-	       k3s_token_choose(setup, plan);
+	       pair_changes_plan(setup, plan) && k3s_token_choose(setup, plan);
 }
 
 void machine_plan_fini(struct machine_plan *plan)

@@ -6,12 +6,10 @@
 #include "shim/app/setup/programs.h"
 #include "shim/base/pasted.h"
 #include "shim/base/small_file.h"
-#include "shim/net/host_port.h"
 #include "shim/output/out.h"
 #include "shim/pair/membership/membership.h"
 #include "shim/pair/membership/unused_store.h"
 #include "shim/pair/pair.h"
-#include "shim/pair/transport/addresses.h"
 #include "sync/object/object_json.h"
 
 #include <stdlib.h>
@@ -20,7 +18,6 @@
 
 /* Keeps the token of `kedge pair create`, so that a repeated run prints the same one. */
 #define PAIR_TOKEN_FILE SETUP_SECRETS_DIR "/pair-token"
-#define REPLICATION_PORT "2392"
 #define START_OVER \
 	"To start over, run `systemctl stop kedge.socket kedge.service` and `kedge pair leave`, " \
 	"and then repeat this command"
@@ -82,12 +79,21 @@ static bool check_joining(const struct setup *setup, struct machine_plan *plan)
 	return true;
 }
 
+bool pair_steps_wants_available(const struct setup *setup, const struct member_record *member)
+{
+	const char *given = invocation_text(setup->call, "--policy");
+
+	return given ? !strcmp(given, "available") : member->is_available;
+}
+
 static bool choose_witness(struct setup *setup, struct machine_plan *plan)
 {
 	const char *given = invocation_text(setup->call, "--witness");
 	const bool has_hub = setup->site[0] || plan->hub_token.size;
+	/* Only a standalone witness has a port, and an address that can change. */
+	const bool moves = given && strchr(given, ':') && strchr(plan->member.witness, ':');
 
-	if (plan->is_member || plan->setup_token)
+	if ((plan->is_member && !moves) || plan->setup_token)
 		plan->witness = plan->member.witness[0] ? plan->member.witness : PAIR_NO_WITNESS;
 	else if (given)
 		plan->witness = given;
@@ -99,7 +105,9 @@ static bool choose_witness(struct setup *setup, struct machine_plan *plan)
 				  plan->witness, given);
 	if (given && !has_hub && !strcmp(given, PAIR_HUB))
 		return setup_fail("--witness hub needs a token from the hub");
-	if (!strcmp(plan->witness, PAIR_HUB))
+	if (pair_steps_wants_available(setup, &plan->member))
+		setup_say(setup, SETUP_CHOICES, "The witness is \"%s\".", plan->witness);
+	else if (!strcmp(plan->witness, PAIR_HUB))
 		setup_say(
 			setup, SETUP_CHOICES,
 			"The hub is the witness, so failover needs the uplink. If a machine fails "
@@ -114,47 +122,6 @@ static bool choose_witness(struct setup *setup, struct machine_plan *plan)
 	else
 		setup_say(setup, SETUP_CHOICES, "The witness is %s. Failover needs that device.",
 			  plan->witness);
-	return true;
-}
-
-static bool check_member_address(const struct member_record *member)
-{
-	struct bytes host = host_port_split(bytes_of_string(member->listen[0])).host;
-	char text[PAIR_ADDRESS_BYTES];
-
-	snprintf(text, sizeof(text), "%.*s", (int)host.size,
-		 host.size ? (const char *)host.data : "");
-	if (!is_foreign_address(text))
-		return true;
-	return setup_fail("the pair expects this machine at %s, but the machine does not have that "
-			  "address. %s",
-			  text,
-			  lacks_peer(member) ? START_OVER
-					     : "Restore the address, and use `kedge pair set "
-					       "--address IP:PORT` to change it");
-}
-
-static bool choose_address(const struct setup *setup, struct machine_plan *plan)
-{
-	const char *given = invocation_text(setup->call, "--address");
-	char problem[PAIR_PROBLEM_BYTES];
-	struct addresses parsed;
-
-	if (plan->is_member && !check_member_address(&plan->member))
-		return false;
-	if (!given) {
-		snprintf(plan->address, sizeof(plan->address), "%s:" REPLICATION_PORT,
-			 plan->ip.own_address);
-		return true;
-	}
-	if (!addresses_parse(given, &parsed, problem))
-		return setup_fail("%s", problem);
-	for (size_t i = 0; plan->is_member && i < TRANSPORT_ADDRESSES_MAX; i++)
-		if (strcmp(parsed.list[i], plan->member.listen[i]) != 0)
-			return setup_fail("this member has other addresses. To change them, run "
-					  "`kedge pair set --address %s`",
-					  given);
-	snprintf(plan->address, sizeof(plan->address), "%s", given);
 	return true;
 }
 
@@ -178,7 +145,7 @@ bool pair_steps_plan(struct setup *setup, struct machine_plan *plan)
 	       virtual_ip_locate(plan->options.virtual_ip, &plan->ip) &&
 	       (plan->is_member || plan->setup_token || setup->is_dry_run ||
 		virtual_ip_check_unused(&plan->ip)) &&
-	       choose_address(setup, plan) && choose_witness(setup, plan);
+	       choose_witness(setup, plan);
 }
 
 /* --- membership ------------------------------------------------------------------------------- */
@@ -211,7 +178,7 @@ bool pair_steps_create(struct setup *setup, const struct machine_plan *plan)
 {
 	const struct kedge_step create = {
 		.words = {"pair", "create", "--address", plan->address, "--witness", plan->witness},
-		.passed_flags = {"--witness-token-file"},
+		.passed_flags = {"--witness-token-file", "--policy"},
 	};
 	char problem[PROBLEM_BYTES];
 
@@ -242,23 +209,37 @@ static enum progress judge_replication(const json_t *status)
 	return !strcmp(replication, "catching up") ? PROGRESS_UNDER_WAY : PROGRESS_NONE;
 }
 
-static bool has_valid_token(const struct member_record *member)
+bool pair_steps_await_peer(const struct setup *setup, const char *default_timeout)
+{
+	const struct kedge_step status = {.words = {"pair", "status"},
+					  .hides_errors = true,
+					  .default_timeout = default_timeout};
+
+	return kedge_step_await(setup, &status, judge_replication);
+}
+
+/* The token has this member's addresses and settings, which this run may have changed. */
+static bool has_valid_token(const struct setup *setup)
 {
 	char text[INVITATION_BYTES_MAX], problem[PAIR_PROBLEM_BYTES];
 	uint8_t fingerprint[KEY_FINGERPRINT_BYTES];
-	struct member_record invited;
+	struct member_record member, invited;
 
-	return lacks_peer(member) && small_file_read(PAIR_TOKEN_FILE, text, sizeof(text)) > 0 &&
+	return pair_state_read(setup->config.data_dir, &member) && lacks_peer(&member) &&
+	       small_file_read(PAIR_TOKEN_FILE, text, sizeof(text)) > 0 &&
 	       !invitation_parse(bytes_of_string(text), &invited, problem) &&
 	       member_key_fingerprint(bytes_of_string(invited.key), fingerprint) &&
-	       !memcmp(fingerprint, member->other_key, sizeof(fingerprint));
+	       !memcmp(fingerprint, member.other_key, sizeof(fingerprint)) &&
+	       !memcmp(invited.others, member.listen, sizeof(member.listen)) &&
+	       invited.is_available == pair_steps_wants_available(setup, &member);
 }
 
 static bool invite_again(struct setup *setup)
 {
 	const struct kedge_step check = {.words = {"pair", "replace", "--dry-run"},
 					 .hides_errors = true};
-	const struct kedge_step replace = {.words = {"pair", "replace"}};
+	const struct kedge_step replace = {.words = {"pair", "replace"},
+					   .passed_flags = {"--policy"}};
 
 	setup_say(setup, SETUP_CHANGES,
 		  "Invite a new machine, and revoke the key of the previous one.");
@@ -289,12 +270,10 @@ static bool report_token(struct setup *setup, const struct machine_plan *plan)
 
 bool pair_steps_finish(struct setup *setup, const struct machine_plan *plan)
 {
-	const struct kedge_step status = {.words = {"pair", "status"}, .hides_errors = true};
-
 	if (!plan->options.virtual_ip)
 		return true;
 	if (plan->setup_token || (plan->member.others[0][0] && !has_met_peer(&plan->member)))
-		return kedge_step_await(setup, &status, judge_replication) ||
+		return pair_steps_await_peer(setup, NULL) ||
 		       setup_fail("this machine is not in sync with the other one at %s, so do not "
 				  "start k3s yet. To see why, run `kedge pair status`",
 				  plan->member.others[0]);
@@ -306,7 +285,7 @@ bool pair_steps_finish(struct setup *setup, const struct machine_plan *plan)
 			  "If you have changed an option, change it on the other machine too.");
 		return true;
 	}
-	if (plan->is_member && !has_valid_token(&plan->member) && !invite_again(setup))
+	if (plan->is_member && !has_valid_token(setup) && !invite_again(setup))
 		return false;
 	setup_say(setup, SETUP_NEXT_STEPS,
 		  "On the other machine, run `kedge setup k3s -` and paste the token that this "

@@ -98,6 +98,8 @@ bool kedge_step_await(const struct setup *setup, const struct kedge_step *step,
 	const char *timeout = invocation_text(setup->call, "--timeout");
 	int64_t since_ns = clock_now_ns(&clock_system), timeout_ns = 0;
 
+	if (!timeout)
+		timeout = step->default_timeout;
 	(void)duration_parse(timeout ? timeout : DEFAULT_TIMEOUT, &timeout_ns);
 	while (!setup->is_dry_run) {
 		json_t *output = kedge_step_output(setup, step);

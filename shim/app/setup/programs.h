@@ -15,6 +15,7 @@ struct kedge_step {
 	const char *passed_flags[3]; /* added with their values if `kedge setup` was given them */
 	struct bytes input;	     /* Tokens go here, because all users can see arguments. */
 	bool hides_errors;
+	const char *default_timeout; /* for kedge_step_await() without --timeout; may be NULL */
 };
 
 /* Returns the command's JSON output, which the caller releases, or NULL if the command failed. */

@@ -3,6 +3,7 @@
 #include "shim/app/setup/k3s_config.h"
 #include "shim/app/setup/k3s_token.h"
 #include "shim/app/setup/nightly_snapshots.h"
+#include "shim/app/setup/pair_changes.h"
 #include "shim/app/setup/pair_steps.h"
 #include "shim/app/setup/programs.h"
 #include "sync/object/object_json.h"
@@ -108,9 +109,11 @@ static bool apply(struct setup *setup, const struct machine_plan *plan,
 	       k3s_token_write(setup, plan) && make_server_directory(setup, plan) &&
 	       managed_files_write(setup, files) && units_reload(setup) &&
 	       pair_steps_create(setup, plan) && unit_bring_up(setup, "kedge") &&
-	       await_hub(setup, plan) && pair_steps_finish(setup, plan) &&
+	       pair_changes_begin(setup, plan) && await_hub(setup, plan) &&
+	       pair_steps_finish(setup, plan) &&
 	       (plan->options.virtual_ip ? unit_bring_up : unit_retire)(setup, "keepalived") &&
-	       nightly_snapshots_enable(setup) && enable_checks(setup);
+	       nightly_snapshots_enable(setup) && enable_checks(setup) &&
+	       pair_changes_finish(setup, plan);
 }
 
 static void say_next_steps(struct setup *setup, const struct machine_plan *plan,
