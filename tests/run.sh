@@ -45,6 +45,7 @@ part corruption tests/faults/corruption/run.py build/kedge --only 4 5 12 26 45 8
 part problem_views tests/faults/unattended/views.py build/kedge
 part problem_alerts tests/cli/observe/alerts.py
 part health_certificates tests/faults/unattended/certificates.py build/kedge
+part pair_settings bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests/pair/settings.py build/kedge'
 part pair_cluster tests/pair/cluster.sh
 part pair_conditions tests/pair/conditions.sh
 part witness tests/pair/witness.py build/kedge

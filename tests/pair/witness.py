@@ -9,19 +9,18 @@ import base64
 import contextlib
 import json
 import os
-import select
 import signal
 import socket
 import ssl
 import subprocess
 import sys
 import tempfile
-import threading
 import urllib.error
 import urllib.request
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import check, finish, happens, results  # noqa: E402
+from interrupter import Interrupter  # noqa: E402
 from ports import free_address  # noqa: E402
 
 KEDGE = os.path.abspath(sys.argv[1])
@@ -254,32 +253,6 @@ def changes():
     check("the first member is replaced", in_sync(b, c))
     b.kill()
     check("the new member takes over with the data", c.becomes("leads alone") and c.has(b"key"))
-
-
-class Interrupter:
-    """Forwards to a witness, and calls `action` before the third connection: the registration, which the
-    coordinator sends after the participant has accepted the change and before the commit."""
-
-    def __init__(self, witness, action):
-        self.address, self.witness, self.action = free_address(), witness, action
-        self.listener = socket.create_server(("127.0.0.1", int(self.address.split(":")[1])))
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self):
-        for count in range(1, 1000):
-            client = self.listener.accept()[0]
-            if count == 3:
-                self.action()
-            threading.Thread(target=self.forward, args=(client,), daemon=True).start()
-
-    def forward(self, client):
-        with contextlib.suppress(OSError), client, connect(self.witness.address) as server:
-            while True:
-                source = select.select([client, server], [], [])[0][0]
-                data = source.recv(65536)
-                if not data:
-                    return
-                (server if source is client else client).sendall(data)
 
 
 def crashes():
