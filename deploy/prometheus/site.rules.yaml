@@ -347,12 +347,14 @@ groups:
           description: "The witness knows a later epoch than the pair, or the other member's database is corrupt. Run `kedge pair status` to see the remedy."
           runbook_url: "docs/alerts.md#kedgepairfailoverblocked"
       - alert: KedgePairSettingMismatch
-        expr: kedge_pair_setting_mismatch == 1
+        expr: >-
+          kedge_pair_setting_mismatch == 1
+          or label_replace(kedge_pair_condition{condition="address-missing"} == 1, "setting", "address", "", "")
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "HA pair member {{ $labels.instance }} and its peer have different values for {{ $labels.setting }}"
-          description: "Behavior changes at a failover. `kedge pair status` shows both values."
+          description: "Behavior changes at a failover, or the machine lacks the address that the pair expects. `kedge pair status` has the details."
           runbook_url: "docs/alerts.md#kedgepairsettingmismatch"
 
   - name: kedge-witness
