@@ -8,13 +8,13 @@ address=$(cat "$dir/address")
 
 connect() {
 	until [ -e "$dir/plugged" ]; do sleep 0.1; done
-	ip -batch - <<-EOT
-		link set lo up
-		link set eth0 up
-		address add $address/24 dev eth0
-		route add default via ${address%.*}.254
-	EOT
 	hostname "$(cat "$dir/hostname")"
+	[ ! -f "$dir/firewall.nft" ] || nft -f "$dir/firewall.nft"
+	ip link set lo up
+	[ ! -e "$dir/dhcp" ] || return 0
+	ip link set eth0 up
+	ip address add "$address/24" dev eth0
+	[[ $address == 10.* && -e $run/no-route ]] || ip route add default via "${address%.*}.254"
 }
 
 mount_disk() {
@@ -106,6 +106,8 @@ mount_disk
 mount_devices
 mount_proc
 mount_cgroups
+[ ! -e "$dir/dhcp" ] || chroot "$root" systemctl --quiet --root / --runtime enable systemd-networkd
+[ ! -e "$dir/preloaded" ] || ln -s /opt/images "$root/run/preloaded"
 cd "$root"
 mkdir -p old
 pivot_root . old

@@ -9,6 +9,10 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$here/../lib/checks.sh"
 # shellcheck source=tests/shop/machines.sh
 . "$here/machines.sh"
+# shellcheck source=tests/shop/network.sh
+. "$here/network.sh"
+# shellcheck source=tests/shop/registry.sh
+. "$here/registry.sh"
 # shellcheck source=tests/shop/hub_view.sh
 . "$here/hub_view.sh"
 
@@ -67,7 +71,12 @@ start_twin() { # SITE PORT
 
 # --- Kubernetes ---
 
-start_k3s() { on "$1" install-k3s; }
+add_airgap_archive() { on "$1" install -D -m 644 -t /var/lib/rancher/k3s/agent/images /opt/images/airgap.tar; }
+start_k3s() { add_airgap_archive "$1" && on "$1" install-k3s "${@:2}"; } # NAME [ARGUMENT...]
+start_agent() { # NAME SERVER [ARGUMENT...]
+	add_airgap_archive "$1" && on "$1" "K3S_URL=https://$VIRTUAL_IP:6443" \
+		"K3S_TOKEN=$(on "$2" cat /var/lib/rancher/k3s/server/token)" install-k3s "${@:3}"
+}
 kube() { on "$1" kubectl --request-timeout=20s "${@:2}"; }                    # NAME ARGUMENT...
 twin() { kube hub --kubeconfig "/var/lib/kedge/twins/$1/admin.conf" "${@:2}"; } # SITE ARGUMENT...
 fleet() { kube hub --kubeconfig /var/lib/kedge/fleet/admin.conf "$@"; }
@@ -88,7 +97,7 @@ web() {
 		    spec:
 		      containers:
 		      - name: web
-		        image: kedge.invalid/box:1
+		        image: ${IMAGE:-kedge.invalid/box:1}
 		        readinessProbe: {httpGet: {port: 80}, periodSeconds: 2, timeoutSeconds: 10}
 		---
 		apiVersion: v1

@@ -1,27 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 #
-# Machines that boot systemd, their disks, their network and their power. All state is in $work.
+# Machines that boot systemd, their disks and their power. All state is in $work.
 # shellcheck disable=SC2154,SC2016 # lib.sh sets here and work; single quotes are for other shells
 
-router() { nsenter --target "$(cat "$work/router.pid")" --net env -u http_proxy -u https_proxy -u all_proxy "$@"; }
-
-# The router connects the shop and the cloud. It has no other interface, so nothing can reach the host's network.
-start_network() {
-	setsid --fork unshare --net sh -c 'echo $$ >"$0"; exec sleep 1d' "$work/router.pid" </dev/null >/dev/null 2>&1
-	until_true 60 alive_file "$work/router.pid" || return
-	router ip -batch - <<-EOT || return
-		link set lo up
-		link add shop up address 02:00:00:00:01:01 type bridge
-		address add 10.0.0.254/24 dev shop
-		link add cloud up address 02:00:00:00:01:02 type bridge
-		address add 198.51.100.254/24 dev cloud
-	EOT
-	router sysctl -qe net.ipv4.ip_forward=1 net.bridge.bridge-nf-call-iptables=0
-}
-
-cable() { router ip link set "p-$1" "$2"; } # NAME up|down
 address_of() { cat "$work/machines/$1/address"; }
+is_in_shop() { [[ $(address_of "$1") == 10.* ]]; }
 is_on() { alive_file "$work/machines/$1/pid"; }
 is_off() { ! is_on "$1"; }
 
@@ -34,7 +18,12 @@ on() {
 
 register_machine() {
 	local dir=$work/machines/$1
-	mkdir -p "$work/machines" && mkdir "$dir" "$dir/mnt" && echo "$2" >"$dir/address" && echo "${3:-$1}" >"$dir/hostname"
+	mkdir -p "$work/machines" && mkdir "$dir" "$dir/mnt" && echo "$2" >"$dir/address" && echo "${3:-$1}" >"$dir/hostname" ||
+		return
+	[ "${PULL:-}" = 1 ] || touch "$dir/preloaded"
+	is_in_shop "$1" || return 0
+	[ "${DHCP:-}" != 1 ] || touch "$dir/dhcp"
+	[ "${FIREWALL:-}" != 1 ] || "$here/firewall.py" "$root/docs/reference/ports.md" "$1" >"$dir/firewall.nft"
 }
 
 create_disk() { truncate -s 20G "$1" && mkfs.ext4 -q -b 4096 -J size=64 -N 65536 -E lazy_itable_init=0,lazy_journal_init=0 "$1"; }
@@ -78,12 +67,13 @@ create_cgroups() {
 
 find_init() { pgrep --parent "$(cat "$1/parent")" >"$1/pid"; } # DIRECTORY
 runs_systemd() { on "$1" test -e /run/is-test-machine -a -S /run/dbus/system_bus_socket; }
+has_address() { on "$1" ip -oneline address show to "$(address_of "$1")" | grep -q .; }
 
-# boot NAME : powers the machine on, and returns when systemd accepts commands.
+# boot NAME : powers the machine on, and returns when it has its address and systemd accepts commands.
 boot() {
 	local dir=$work/machines/$1 address bridge=shop
 	is_off "$1" && address=$(address_of "$1") || return
-	[[ $address == 10.* ]] || bridge=cloud
+	is_in_shop "$1" || bridge=cloud
 	rm -f "$dir"/{pid,parent,plugged}
 	cgroups_of "$1" >"$dir/cgroups"
 	create_cgroups <"$dir/cgroups" || return
@@ -92,8 +82,8 @@ boot() {
 		unshare --net --mount --uts --ipc --cgroup --pid --fork "$here/firmware.sh" "$dir" </dev/null >>"$dir/console" 2>&1
 	until_true 60 find_init "$dir" &&
 		router ip link add "p-$1" up master $bridge type veth peer name eth0 netns "$(cat "$dir/pid")" \
-			address "02:00:00:00:00:$(printf %02x "${address##*.}")" &&
-		touch "$dir/plugged" && until_true 120 runs_systemd "$1" && return
+			address "$(mac_address "${address##*.}")" &&
+		touch "$dir/plugged" && until_true 120 runs_systemd "$1" && until_true 120 has_address "$1" && return
 	echo "the machine $1 does not boot: $(tail -n 5 "$dir/console")" >&2
 	return 1
 }
@@ -132,6 +122,6 @@ destroy_machines() {
 		is_off "$name" || kill -KILL "$(cat "$work/machines/$name/pid")"
 		release "$name"
 	done
-	end_process "$work/router.pid" TERM
+	stop_network
 	rm -rf --one-file-system "$work/machines"
 }
