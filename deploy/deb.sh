@@ -17,7 +17,7 @@ sed -i "s/@LIBRARIES@/$(deploy/deps.sh libraries | sed 's/,/, /g')/" "$tree/debi
 # debhelper knows the directory for units: /lib/systemd/system on Debian 12, /usr/lib/systemd/system on Debian 13.
 cp deploy/systemd/kedge.{service,socket,sysusers,tmpfiles} "$tree/debian/"
 for unit in kedge-failed.target kedge-witness.service kedge-snapshot.service kedge-snapshot.timer \
-	kedge-check.service kedge-check.timer \
+	kedge-check.service kedge-check.timer kedge-renew-k3s.{service,timer} \
 	kedge-fleet.service kedge-join.service kedge-twin@.service kedge-restart-controllers.{path,service}; do
 	cp "deploy/systemd/$unit" "$tree/debian/kedge.$unit"
 done

@@ -18,6 +18,7 @@
 
 #define FILE_BYTES_MAX (64 * 1024) /* kubeconfigs have 6 KB */
 #define DEPTH_MAX 3
+#define PLACE_K3S 2
 
 #define KUBEADM                                                                                    \
 	"run kubeadm certs renew all, then restart kube-apiserver, kube-controller-manager and"    \
@@ -36,8 +37,8 @@ static const struct place {
 } places[] = {
 	{"/etc/kubernetes", 0, KUBEADM},
 	{"/etc/kubernetes/pki", DEPTH_MAX, KUBEADM},
-	{"/var/lib/rancher/k3s/server/tls", DEPTH_MAX, "systemctl restart k3s",
-	 "k3s certificate rotate-ca"},
+	[PLACE_K3S] = {"/var/lib/rancher/k3s/server/tls", DEPTH_MAX, "systemctl restart k3s",
+		       "k3s certificate rotate-ca"},
 	{"/var/lib/rancher/rke2/server/tls", DEPTH_MAX, "systemctl restart rke2-server",
 	 "rke2 certificate rotate-ca"},
 	{"/var/lib/k0s/pki", DEPTH_MAX, "systemctl restart k0scontroller",
@@ -195,7 +196,22 @@ void kube_certificates_read(const char *root, struct kube_certificates *ret_cert
 	free(reading);
 }
 
+void kube_certificates_read_k3s(const char *data_dir, struct kube_certificates *ret_certificates)
+{
+	struct reading reading = {.found = ret_certificates, .place = PLACE_K3S};
+	char folder[KUBE_PATH_BYTES];
+
+	*ret_certificates = (struct kube_certificates){0};
+	snprintf(folder, sizeof(folder), "%s/server/tls", data_dir);
+	read_folder(&reading, folder, DEPTH_MAX);
+}
+
 /* --- what they say ---------------------------------------------------------------------------- */
+
+bool kube_certificate_is_k3s_leaf(const struct kube_certificate *certificate)
+{
+	return certificate->place == PLACE_K3S && !certificate->is_ca;
+}
 
 size_t kube_certificates_soon(const struct kube_certificates *certificates, int64_t now_s)
 {

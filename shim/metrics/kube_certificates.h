@@ -39,6 +39,10 @@ struct kube_certificates {
 
 /* root: "" but for tests, in front of every path. */
 void kube_certificates_read(const char *root, struct kube_certificates *ret_certificates);
+/* Reads only those of the k3s server with this data directory. */
+void kube_certificates_read_k3s(const char *data_dir, struct kube_certificates *ret_certificates);
+/* Whether a restart of k3s is the remedy. */
+bool kube_certificate_is_k3s_leaf(const struct kube_certificate *certificate);
 /* How many of those that are kept end before KUBE_SOON_S are over. */
 size_t kube_certificates_soon(const struct kube_certificates *certificates, int64_t now_s);
 /* The command that renews it. */

@@ -68,7 +68,7 @@ exposure() { systemd-analyze security "$@" 2>/dev/null | sed -nE 's/.*exposure l
 shipped=$(exposure kedge.service)
 ok "exposure as shipped is 1.5 at most: $shipped" awk "BEGIN { exit !(\"$shipped\" != \"\" && $shipped <= 1.5) }"
 optional=(kedge-witness.service kedge-fleet.service kedge-twin@berlin.service)
-verify=$(systemd-analyze verify kedge.service kedge.socket kedge-failed.target kedge-{snapshot,check}.{service,timer} \
+verify=$(systemd-analyze verify kedge.service kedge.socket kedge-failed.target kedge-{snapshot,check,renew-k3s}.{service,timer} \
 	kedge-restart-controllers.{path,service} kedge-join.service "${optional[@]}" 2>&1)
 [ "$(systemctl --version | awk '{ print $2; exit }')" -ge 254 ] || verify=$(grep -v "Unknown key.*RestartMode" <<<"$verify")
 ok "the units are well formed: $verify" [ -z "$verify" ]
@@ -116,6 +116,7 @@ systemctl start kedge-snapshot.service
 ok "a snapshot is made beside the running server" [ $? = 0 ]
 ok "and is whole" kedge snapshot status /var/lib/kedge/snapshots/kedge-*Z.db
 ok "only kedge reads it" [ "$(stat -c '%U %a' /var/lib/kedge/snapshots)" = "kedge 700" ]
+ok "the restarts of k3s are off" [ "$(systemctl is-enabled kedge-renew-k3s.timer)" = disabled ]
 ok "the checks are off" [ "$(systemctl is-enabled kedge-check.timer)" = disabled ]
 systemctl enable --now kedge-check.timer 2>/dev/null
 systemctl start kedge-check.service
@@ -267,11 +268,11 @@ ok "restored, it starts" eventually lives
 
 # --- remove, purge --------------------------------------------------------------------------------------
 had=$(revision)
-systemctl start kedge-check.timer
+systemctl start kedge-check.timer kedge-renew-k3s.timer
 dpkg -r kedge >/tmp/dpkg.log 2>&1
 ok "it is removed" [ $? = 0 ]
 ok "nothing listens any more" eval '! lives'
-for unit in "${optional[@]}" kedge-{snapshot,check}.timer; do
+for unit in "${optional[@]}" kedge-{snapshot,check,renew-k3s}.timer; do
 	ok "the removal stops $unit" is ActiveState inactive "$unit"
 done
 ok "the data stays" [ -s /var/lib/kedge/data/kedge.db ]

@@ -3,6 +3,7 @@
 #include "shim/app/commands/command.h"
 
 #include "shim/app/setup/setup.h"
+#include "shim/app/upkeep/upkeep.h"
 #include "sync/enrol/machine_name.h"
 
 const struct command setup_commands[] = {
@@ -108,6 +109,34 @@ const struct command setup_commands[] = {
 			DRY_RUN),
 		.traits = REPORTS,
 		.run = setup_k3s_run,
+	},
+	{
+		.name = "k3s",
+		.summary = "Keep the k3s server of this machine working",
+		.details = "After `kedge setup k3s`, systemd runs these commands as root.",
+	},
+	{
+		.name = "k3s prepare",
+		.summary = "Restore the datastore settings and the token before k3s starts",
+		.details = "The exit status 78 keeps k3s from starting, for example with an empty "
+			   "cluster after a reinstallation.",
+		.examples = "# Find out why k3s does not start\n"
+			    "kedge k3s prepare",
+		.run = k3s_prepare_run,
+	},
+	{
+		.name = "k3s save",
+		.summary = "Keep the token and the settings with which k3s has started",
+		.examples = "kedge k3s save",
+		.run = k3s_save_run,
+	},
+	{
+		.name = "k3s renew",
+		.summary = "Restart k3s if its certificates are due and a restart is safe",
+		.details = "kedge-renew-k3s.timer runs this command. If it withholds a restart, "
+			   "the regular checks report the cause.",
+		.examples = "kedge k3s renew",
+		.run = k3s_renew_run,
 	},
 	{0},
 };

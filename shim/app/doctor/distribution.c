@@ -4,7 +4,7 @@
 #include "shim/app/doctor/encryption_config.h"
 #include "shim/app/doctor/k3s_node.h"
 #include "shim/app/doctor/verdict.h"
-#include "shim/app/machine/k3s.h"
+#include "shim/app/machine/k3s_guard.h"
 #include "shim/base/plural.h"
 
 #include <errno.h>
@@ -89,7 +89,8 @@ static void check_token(struct doctor *doctor, const struct k3s_server *k3s,
 			const struct cluster_facts *facts)
 {
 	enum k3s_token token = k3s ? k3s_token_match(k3s, facts->k3s_token_hash) : K3S_TOKEN_UNSET;
-	char path[HOST_VALUE_BYTES] = "";
+	const bool is_ours = k3s && !access(K3S_UNIT_DROP_IN, F_OK) && !k3s_token_file_is_foreign();
+	char path[HOST_VALUE_BYTES] = "", other[HOST_VALUE_BYTES];
 	char remedy[2 * HOST_VALUE_BYTES] =
 		"before you start the server, set `token` in its config.yaml to the content of the "
 		"cluster's server/token file";
@@ -100,9 +101,19 @@ static void check_token(struct doctor *doctor, const struct k3s_server *k3s,
 			 "before %s starts again, write the cluster's current token to %s. After "
 			 "`%s token rotate`, that is the new token",
 			 k3s->program, path, k3s->program);
+	if (is_ours)
+		snprintf(remedy, sizeof(remedy),
+			 "before k3s starts again, run `kedge setup k3s --k3s-token-file FILE` "
+			 "with the cluster's token. "
+			 "After `k3s token rotate`, that is in %s/server/token on the machine that "
+			 "did the rotation",
+			 k3s->data_dir);
 	if (token == K3S_TOKEN_MATCHES)
 		findings_say(doctor->findings, FINDING_OK, SUBJECT, NULL,
 			     "the %s token matches the stored bootstrap data", k3s->program);
+	else if (is_ours && k3s_is_guarded() && k3s_token_find(k3s, facts->k3s_token_hash, other))
+		findings_say(doctor->findings, FINDING_OK, SUBJECT, NULL,
+			     "k3s gets the token of the stored bootstrap data at its next start");
 	else if (token == K3S_TOKEN_DIFFERENT)
 		findings_say(doctor->findings, FINDING_WRONG, SUBJECT, remedy,
 			     "the %s token does not match the stored bootstrap data, which has the "

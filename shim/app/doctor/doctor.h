@@ -17,6 +17,7 @@ struct doctor {
 	struct findings *findings;
 	pid_t server; /* that has the data folder; 0: none runs */
 	uid_t owner;  /* of the data folder: as whom the server runs */
+	bool renews_k3s;
 };
 
 /* folder.c: the data folder; finds out server and owner, so it comes first. */

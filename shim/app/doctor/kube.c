@@ -13,6 +13,7 @@
 #include <time.h>
 
 #define READ_TIMEOUT_S 10
+#define RENEWAL_OVERDUE_DAYS 75 /* `kedge k3s renew` acts at least a week earlier */
 #define SUBJECT "kubernetes"
 
 static int read_them(void *context, int out_fd)
@@ -53,6 +54,24 @@ static void say_soon(struct doctor *doctor, const struct kube_certificates *foun
 			     COUNTED((found->soonest[0].expiry_s - now_s) / 86400, "more day"));
 }
 
+/* A certificate that awaits its regular renewal is no problem. */
+static void omit_renewable(struct doctor *doctor, struct kube_certificates *found)
+{
+	const int64_t overdue_s = (int64_t)time(NULL) + RENEWAL_OVERDUE_DAYS * DAY_S;
+	const size_t soon = kube_certificates_soon(found, (int64_t)time(NULL));
+	size_t kept = 0;
+
+	for (size_t i = 0; i < soon; i++)
+		if (!kube_certificate_is_k3s_leaf(&found->soonest[i]) ||
+		    found->soonest[i].expiry_s < overdue_s)
+			found->soonest[kept++] = found->soonest[i];
+	if (kept == soon)
+		return;
+	found->count = kept;
+	findings_say(doctor->findings, FINDING_OK, SUBJECT, NULL,
+		     "certificates of k3s await their regular renewal");
+}
+
 void doctor_kube(struct doctor *doctor)
 {
 	struct buffer bytes = BUFFER_INIT(sizeof(struct kube_certificates));
@@ -60,6 +79,8 @@ void doctor_kube(struct doctor *doctor)
 
 	if (!bounded_run(READ_TIMEOUT_S, read_them, NULL, &bytes) && bytes.size == sizeof(found)) {
 		memcpy(&found, buffer_bytes(&bytes).data, sizeof(found));
+		if (doctor->renews_k3s)
+			omit_renewable(doctor, &found);
 		say_soon(doctor, &found);
 		if (found.unreadable[0])
 			findings_say(

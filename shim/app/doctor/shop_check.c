@@ -7,6 +7,7 @@
 #include "shim/app/doctor/service_check.h"
 #include "shim/app/doctor/shop_judge.h"
 #include "shim/app/doctor/verdict.h"
+#include "shim/app/machine/k3s_guard.h"
 #include "shim/app/runtime/recorded_findings.h"
 #include "shim/base/slice.h"
 #include "shim/store/internal.h"
@@ -21,14 +22,17 @@
 #include <unistd.h>
 
 #define STORE_AGE_MAX_S 900
+#define STORE_AGE_IN_PAIR_S 120 /* only the store shows that the other machine has rotated the token */
 #define STORE_AGE_AFTER_ERROR_S 40 /* less than GRACE_CHANGE_S, so that old facts raise no alarm */
 #define CERTIFICATES_AGE_MAX_S 300
+#define GRACE_WITHHELD_S 1200 /* two runs of kedge-renew-k3s.timer */
 
 struct shop {
 	const struct machine_survey *survey;
 	const json_t *k3s_unit;
 	struct k3s_server k3s;
 	bool has_k3s;
+	bool renews_k3s;
 	char inputs[256]; /* of the cached steps */
 	struct cluster_facts stored;
 	struct kube_api api;
@@ -66,9 +70,11 @@ static bool load_store(struct shop *shop)
 {
 	const struct machine_survey *survey = shop->survey;
 	bool had_error = json_is_true(json_object_get(survey->memory, "store-error"));
+	const int age_s = json_object_get(survey->status, "pair-status") ? STORE_AGE_IN_PAIR_S
+									 : STORE_AGE_MAX_S;
 	const struct survey_step step = {"store", shop->inputs,
-					 had_error ? STORE_AGE_AFTER_ERROR_S : STORE_AGE_MAX_S,
-					 read_store, shop};
+					 had_error ? STORE_AGE_AFTER_ERROR_S : age_s, read_store,
+					 shop};
 	json_t *digits;
 	bool ok;
 
@@ -112,23 +118,42 @@ static void check_distribution(struct shop *shop)
 
 static json_t *read_certificates(void *context)
 {
+	const struct shop *shop = context;
 	struct findings found = {0};
 	json_t *result;
 
-	(void)context;
-	doctor_kube(&(struct doctor){.findings = &found});
+	doctor_kube(&(struct doctor){.findings = &found, .renews_k3s = shop->renews_k3s});
 	result = verdicts_encode(&found);
 	findings_fini(&found);
 	return result;
 }
 
-static void check_certificates(const struct shop *shop)
+static void report_withheld(struct findings *findings, bool is_overdue)
+{
+	char cause[HOST_FILE_BYTES];
+
+	if (host_file_read(K3S_WITHHELD_FILE, cause))
+		findings_report(findings,
+				VERDICT(CONTROL_PLANE_CERTIFICATE_EXPIRES, "renewal",
+					is_overdue ? 0 : GRACE_WITHHELD_S,
+					"fix the cause. If a change is intended, run `systemctl "
+					"restart k3s` on one machine at a time"),
+				"kedge does not restart k3s to renew its certificates, because %s",
+				cause);
+}
+
+static void check_certificates(struct shop *shop)
 {
 	const struct survey_step step = {"certificates", shop->inputs, CERTIFICATES_AGE_MAX_S,
-					 read_certificates, NULL};
+					 read_certificates, shop};
 	json_t *found = survey_cached(shop->survey->memory, &step, recorded_findings_now_s());
+	struct findings *findings = shop->survey->findings;
+	const size_t problems = findings->warning_count + findings->wrong_count;
 
-	verdicts_decode(found, shop->survey->findings);
+	verdicts_decode(found, findings);
+	if (shop->renews_k3s)
+		report_withheld(findings,
+				findings->warning_count + findings->wrong_count > problems);
 	json_decref(found);
 }
 
@@ -216,6 +241,8 @@ static void check_kubernetes(struct shop *shop)
 		facts.has_own_database =
 			changed_s(shop, "db/state.db") || changed_s(shop, "db/etcd/member");
 		facts.lacks_endpoint = !k3s_has_endpoint(&shop->k3s);
+		if (facts.lacks_endpoint && k3s_is_guarded() && !geteuid())
+			facts.guard = k3s_guard_judge(&shop->k3s);
 		find_empty_file(shop, empty_file);
 		k3s_find_syntax_error(&shop->k3s, syntax_error);
 	} else if (!shop->stored.has_api_server || !kube_api_of_other(&shop->api)) {
@@ -259,7 +286,10 @@ void shop_check(struct machine_survey *survey)
 		shop.k3s = k3s_server_of("k3s");
 	if (!strcmp(shop.k3s.program, "k3s"))
 		shop.k3s_unit = json_object_get(survey->units, "k3s.service");
-	snprintf(shop.inputs, sizeof(shop.inputs), "%lld %lld %lld %lld",
+	shop.renews_k3s =
+		k3s_is_guarded() &&
+		systemctl_state(json_object_get(survey->units, K3S_RENEW_TIMER)) == UNIT_RUNNING;
+	snprintf(shop.inputs, sizeof(shop.inputs), "%d %lld %lld %lld %lld", shop.renews_k3s,
 		 survey->status ? server_started_s(survey->config->data_dir) : 0,
 		 changed_s(&shop, "token"), changed_s(&shop, "tls"),
 		 changed_s(&shop, "tls/serving-kube-apiserver.crt"));

@@ -45,7 +45,12 @@ static void judge_restart(const struct kubernetes_facts *facts, struct findings 
 					"point the API server at this kedge, and restart it"),
 				"the API server does not use this kedge: its resource versions are "
 				"not kedge's revisions");
-	else if (facts->lacks_endpoint)
+	else if (facts->guard.course == K3S_MUST_NOT_START)
+		findings_report(findings,
+				VERDICT(KUBERNETES_CANNOT_RESTART, "datastore-endpoint",
+					GRACE_CHANGE_S, facts->guard.remedy),
+				"kedge keeps k3s from starting, because %s", facts->guard.cause);
+	else if (facts->lacks_endpoint && facts->guard.course != K3S_MAY_REJOIN)
 		findings_report(
 			findings,
 			VERDICT(KUBERNETES_CANNOT_RESTART, "datastore-endpoint", GRACE_CHANGE_S,
@@ -109,7 +114,9 @@ static void report_not_installed(const struct kubernetes_facts *facts, struct fi
 
 	/* The uninstaller of k3s removes the endpoint, which a machine in its set-up has. */
 	if (facts->lacks_endpoint)
-		kind = *VERDICT(KUBERNETES_DOWN, API, GRACE_BOOT_S, RETURN_TO_KEDGE);
+		kind = *VERDICT(KUBERNETES_DOWN, API, GRACE_BOOT_S,
+				facts->guard.course == K3S_HAS_ENDPOINT ? RETURN_TO_KEDGE
+									: "install k3s again");
 	else
 		kind.level = FINDING_WARNING;
 	if (facts->store_has_cluster)

@@ -6,6 +6,7 @@
 #define SHIM_APP_DOCTOR_SHOP_JUDGE_H
 
 #include "shim/app/config/findings.h"
+#include "shim/app/machine/k3s_guard.h"
 #include "shim/app/machine/systemctl.h"
 
 enum evidence { EVIDENCE_UNKNOWN, EVIDENCE_NO, EVIDENCE_YES };
@@ -18,6 +19,7 @@ struct kubernetes_facts {
 	bool has_restarted;	       /* by itself, since the previous run */
 	enum evidence has_credentials; /* which it creates at its first start */
 	bool lacks_endpoint;
+	struct k3s_verdict guard; /* if it lacks the endpoint, and kedge guards its start */
 	bool has_own_database;
 	const char *empty_file;	  /* a certificate or a key */
 	const char *syntax_error; /* its file and line */

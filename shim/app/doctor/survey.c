@@ -14,8 +14,8 @@
 
 void survey_begin(struct machine_survey *survey)
 {
-	static const char *const units[] = {"kedge.service", "k3s.service", "keepalived.service",
-					    CHECK_TIMER, NULL};
+	static const char *const units[] = {"kedge.service", "k3s.service",   "keepalived.service",
+					    CHECK_TIMER,     K3S_RENEW_TIMER, NULL};
 	const struct config *config = survey->config;
 
 	survey->is_service = config->file && !strcmp(config->file, SERVICE_CONFIG_FILE);

@@ -11,10 +11,10 @@
 
 #include "shim/app/config/config.h"
 #include "shim/app/doctor/service_user.h"
+#include "shim/app/machine/k3s_guard.h"
 
 #define CHECK_TIMER "kedge-check.timer"
-/* `kedge setup k3s` writes these files.  The uninstaller of k3s removes neither. */
-#define K3S_UNIT_DROP_IN "/etc/systemd/system/k3s.service.d/50-kedge.conf"
+/* `kedge setup k3s` writes this file. */
 #define SITE_OPTIONS_FILE "/etc/kedge/setup-options"
 
 struct machine_survey {

@@ -156,15 +156,21 @@ static const char *password_of(const char *token)
 	return colon ? colon + 1 : token;
 }
 
-bool k3s_token_has_hash(const char *token, const char *hash)
+const char *k3s_token_hash(const char *token, char ret_digits[K3S_TOKEN_HASH_BYTES])
 {
 	const char *password = password_of(token);
-	char digits[2 * SHA256_DIGEST_LENGTH + 1];
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 
 	SHA256((const uint8_t *)password, strlen(password), digest);
-	slice_hex(digest, sizeof(digest), digits);
-	return !strncmp(digits, hash, strlen(hash));
+	slice_hex(digest, sizeof(digest), ret_digits);
+	return ret_digits;
+}
+
+bool k3s_token_has_hash(const char *token, const char *hash)
+{
+	char digits[K3S_TOKEN_HASH_BYTES];
+
+	return !strncmp(k3s_token_hash(token, digits), hash, strlen(hash));
 }
 
 enum k3s_token k3s_token_match(const struct k3s_server *server, const char *hash)

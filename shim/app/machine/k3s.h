@@ -10,6 +10,7 @@
 #include <limits.h>
 
 #define K3S_PATH_BYTES (HOST_VALUE_BYTES + 64)
+#define K3S_TOKEN_HASH_BYTES 65
 
 struct k3s_server {
 	const char *program; /* "k3s" or "rke2" */
@@ -49,6 +50,8 @@ enum k3s_token { K3S_TOKEN_UNSET, K3S_TOKEN_DIFFERENT, K3S_TOKEN_MATCHES };
 
 /* Compares the server's token with the hash in the name of the key /bootstrap/HASH. */
 enum k3s_token k3s_token_match(const struct k3s_server *server, const char *hash);
+/* Returns all digits of that hash. */
+const char *k3s_token_hash(const char *token, char ret_digits[K3S_TOKEN_HASH_BYTES]);
 bool k3s_token_has_hash(const char *token, const char *hash);
 
 #endif

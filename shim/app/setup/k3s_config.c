@@ -4,6 +4,7 @@
 #include "shim/app/doctor/k3s_node.h"
 #include "shim/app/doctor/survey.h"
 #include "shim/app/setup/k3s_network.h"
+#include "shim/app/setup/programs.h"
 #include "shim/base/small_file.h"
 #include "shim/base/user_path.h"
 
@@ -86,6 +87,8 @@ bool k3s_runs_with(const struct managed_files *files)
 	const char *line_end =
 		small_file_read(RUNNING_COPY, text, sizeof(text)) > 0 ? strchr(text, '\n') : NULL;
 
+	if (!user_path_exists(K3S_RUNNING_INPUTS))
+		return false;
 	for (size_t i = 0; line_end && i < files->count; i++)
 		if (!strcmp(files->list[i].path, DROP_IN))
 			return bytes_equal(bytes_of_string(line_end + 1),
@@ -150,6 +153,25 @@ static bool describe_pod_access(const struct machine_plan *plan, struct managed_
 	return true;
 }
 
+static void describe_unit(struct managed_file *unit)
+{
+	managed_file_print(
+		unit,
+		"[Unit]\n"
+		"Wants=kedge.service\n\n"
+		"[Service]\n"
+		"# Only a refusal stops k3s. A missing, older or broken kedge does not.\n"
+		"ExecStartPre=/bin/sh -c '/usr/bin/timeout -k 5 60 " K3S_GUARD_COMMAND
+		"; [ $$? != %d ]'\n"
+		"ExecStartPost=-/usr/bin/timeout -k 5 60 /usr/bin/kedge k3s save\n"
+		"# The copy tells kedge with which settings k3s is running.\n"
+		"RuntimeDirectory=kedge-k3s\n"
+		"ExecStartPre=-/bin/cp " DROP_IN " " RUNNING_COPY "\n"
+		"# k3s does not flush new key files, and a power cut could leave them empty.\n"
+		"ExecStartPost=-/bin/sync\n",
+		K3S_GUARD_REFUSES);
+}
+
 bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 			 struct managed_files *files)
 {
@@ -157,16 +179,7 @@ bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 	struct managed_file *file = managed_files_add(files, DROP_IN, NULL);
 	const char *tls = setup->config.cert_dir;
 
-	managed_file_print(
-		unit,
-		"[Unit]\n"
-		"Wants=kedge.service\n\n"
-		"[Service]\n"
-		"# The copy tells kedge with which settings k3s is running.\n"
-		"RuntimeDirectory=kedge-k3s\n"
-		"ExecStartPre=-/bin/cp " DROP_IN " " RUNNING_COPY "\n"
-		"# k3s does not flush new key files, and a power cut could leave them empty.\n"
-		"ExecStartPost=-/bin/sync\n");
+	describe_unit(unit);
 	managed_file_print(file,
 			   "datastore-endpoint: '%s'\n"
 			   "datastore-cafile: '%s/ca.crt'\n"
@@ -183,5 +196,24 @@ bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 		describe_pair(setup, file);
 	else
 		describe_no_elections(setup, file, unit);
+	managed_file_print(managed_files_add(files, K3S_GUARD_FILE, NULL), "%.*s",
+			   (int)file->text.size, (const char *)buffer_bytes(&file->text).data);
 	return describe_pod_access(plan, files);
+}
+
+bool k3s_enable_renewal(struct setup *setup)
+{
+	const char *obstacle = unit_obstacle(K3S_RENEW_TIMER);
+
+	if (obstacle) {
+		setup_say(setup, SETUP_CHOICES,
+			  "You must restart k3s in the last 90 days of its certificates, "
+			  "because " K3S_RENEW_TIMER " is %s.",
+			  obstacle);
+		return true;
+	}
+	setup_say(setup, SETUP_CHOICES,
+		  "kedge restarts k3s about every nine months, at night, to renew its "
+		  "certificates. To prevent that, mask " K3S_RENEW_TIMER ".");
+	return unit_bring_up(setup, K3S_RENEW_TIMER);
 }

@@ -39,6 +39,16 @@ static bool read_token(const char *path, char token[HOST_VALUE_BYTES])
 	return true;
 }
 
+/* After `k3s token rotate` or the restore of a snapshot, the cluster needs another token. */
+static void follow_datastore(const struct setup *setup, struct machine_plan *plan)
+{
+	struct cluster_facts facts;
+
+	if (cluster_facts_read(setup->config.data_dir, NULL, NULL, &facts) &&
+	    !k3s_token_has_hash(plan->k3s_token, facts.k3s_token_hash))
+		(void)k3s_token_find(&plan->k3s, facts.k3s_token_hash, plan->k3s_token);
+}
+
 bool k3s_token_choose(const struct setup *setup, struct machine_plan *plan)
 {
 	const char *given = invocation_text(setup->call, "--k3s-token-file");
@@ -54,6 +64,8 @@ bool k3s_token_choose(const struct setup *setup, struct machine_plan *plan)
 		 plan->setup_token ? object_json_text(plan->setup_token, "k3s-token") : present);
 	if (given && !read_token(given, plan->k3s_token))
 		return false;
+	if (!given)
+		follow_datastore(setup, plan);
 	if (!plan->k3s_token[0] && plan->replaces_site)
 		return setup_fail(
 			"a machine that replaces a site needs the site's k3s token. " PASS_IT);

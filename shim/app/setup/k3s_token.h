@@ -8,7 +8,8 @@
 
 #include "shim/app/setup/machine_plan.h"
 
-/* Prefers a given token, then the one that k3s has.  It generates one only for a new pair. */
+/* Prefers a given token, then one on this machine that fits the datastore, and then the one that
+ * k3s has.  It generates one only for a new pair. */
 bool k3s_token_choose(const struct setup *setup, struct machine_plan *plan);
 /* Fails if the datastore has the keys of a cluster, and the chosen token cannot decrypt them. */
 bool k3s_token_verify(const struct setup *setup, const struct machine_plan *plan);

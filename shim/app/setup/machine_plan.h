@@ -5,13 +5,10 @@
 #ifndef SHIM_APP_SETUP_MACHINE_PLAN_H
 #define SHIM_APP_SETUP_MACHINE_PLAN_H
 
-#include "shim/app/machine/k3s.h"
+#include "shim/app/machine/k3s_guard.h"
 #include "shim/app/setup/site_options.h"
 #include "shim/app/setup/virtual_ip.h"
 #include "shim/pair/state.h"
-
-#define SETUP_SECRETS_DIR "/var/lib/kedge-setup"
-#define K3S_TOKEN_FILE SETUP_SECRETS_DIR "/k3s-token"
 
 struct machine_plan {
 	struct site_options options;

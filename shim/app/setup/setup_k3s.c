@@ -113,7 +113,7 @@ static bool apply(struct setup *setup, const struct machine_plan *plan,
 	       pair_steps_finish(setup, plan) &&
 	       (plan->options.virtual_ip ? unit_bring_up : unit_retire)(setup, "keepalived") &&
 	       nightly_snapshots_enable(setup) && enable_checks(setup) &&
-	       pair_changes_finish(setup, plan);
+	       k3s_enable_renewal(setup) && pair_changes_finish(setup, plan);
 }
 
 static void say_next_steps(struct setup *setup, const struct machine_plan *plan,
