@@ -20,9 +20,10 @@ bool systemctl_is_available(void)
 	return !access("/run/systemd/system", F_OK);
 }
 
-bool systemctl_run(const char *verb, const char *unit, char problem[PROBLEM_BYTES])
+static bool run_verb(const char *verb, const char *unit, const char *flag,
+		     char problem[PROBLEM_BYTES])
 {
-	const char *const words[] = {"systemctl", verb, unit, NULL};
+	const char *const words[] = {"systemctl", verb, unit, flag, NULL};
 	struct buffer output = BUFFER_INIT(PROBLEM_BYTES);
 	bool ok = !bounded_command(TIMEOUT_S, words, &output);
 	struct bytes line = output.size ? slice_until(buffer_bytes(&output), '\n')
@@ -34,6 +35,16 @@ bool systemctl_run(const char *verb, const char *unit, char problem[PROBLEM_BYTE
 			    (const char *)line.data);
 	buffer_fini(&output);
 	return ok;
+}
+
+bool systemctl_run(const char *verb, const char *unit, char problem[PROBLEM_BYTES])
+{
+	return run_verb(verb, unit, NULL, problem);
+}
+
+bool systemctl_queue(const char *verb, const char *unit, char problem[PROBLEM_BYTES])
+{
+	return run_verb(verb, unit, "--no-block", problem);
 }
 
 static void add_property(json_t *unit, char *line)

@@ -15,6 +15,8 @@
 bool systemctl_is_available(void);
 /* Runs `systemctl VERB UNIT`, and waits for the result.  `unit` may be NULL. */
 bool systemctl_run(const char *verb, const char *unit, char problem[PROBLEM_BYTES]);
+/* The same, but it does not wait for the job. */
+bool systemctl_queue(const char *verb, const char *unit, char problem[PROBLEM_BYTES]);
 
 /* Returns the properties of some units as {"kedge.service": {"ActiveState": "active"}}, or NULL.
  * `units` ends with NULL.  The values of a repeated property are joined with line feeds. */

@@ -2,6 +2,7 @@
 #include "shim/app/setup/programs.h"
 
 #include "shim/app/machine/systemctl.h"
+#include "shim/app/setup/unit_restart.h"
 #include "shim/base/clock.h"
 #include "shim/base/small_file.h"
 
@@ -15,6 +16,7 @@
 
 #define POLL_US (250 * 1000)
 #define DEFAULT_TIMEOUT "2m"
+#define ERRORS_BYTES 4096
 #define NOTE_PATH_BYTES 64
 
 /* `streams` has the program's three standard streams, where -1 stands for /dev/null. */
@@ -43,6 +45,24 @@ static bool run_self(const char *const *words, const int streams[3])
 
 /* --- kedge ------------------------------------------------------------------------------------ */
 
+static bool run_reworded(const char *const *words, const int streams[3],
+			 const struct step_error *error)
+{
+	const int errors = memfd_create("errors", MFD_CLOEXEC);
+	const bool ok =
+		run_self(words, (int[]){streams[0], streams[1], errors < 0 ? streams[2] : errors});
+	char text[ERRORS_BYTES] = "";
+
+	if (errors < 0)
+		return ok;
+	if (pread(errors, text, sizeof(text) - 1, 0) > 0 && strstr(text, error->part))
+		setup_fail("%s", error->replacement);
+	else
+		fputs(text, stderr);
+	close(errors);
+	return ok;
+}
+
 /* If nobody reads the output, the format is text, because it also applies to errors. */
 static bool run_kedge(const struct setup *setup, const struct kedge_step *step, int output)
 {
@@ -65,6 +85,8 @@ static bool run_kedge(const struct setup *setup, const struct kedge_step *step, 
 	if (input < 0 ||
 	    (step->input.size && pwrite(input, step->input.data, step->input.size, 0) < 0))
 		ok = setup_fail("cannot create a file in memory: %s", strerror(errno));
+	else if (step->reworded)
+		ok = run_reworded(words, streams, step->reworded);
 	else
 		ok = run_self(words, streams);
 	if (input >= 0)
@@ -130,7 +152,11 @@ static bool change_unit(const struct setup *setup, const char *verb, const char 
 {
 	char problem[PROBLEM_BYTES];
 
-	return setup->is_dry_run || systemctl_run(verb, unit, problem) || setup_fail("%s", problem);
+	if (setup->is_dry_run)
+		return true;
+	if (!strcmp(verb, "restart"))
+		return unit_restart(unit);
+	return systemctl_run(verb, unit, problem) || setup_fail("%s", problem);
 }
 
 const char *unit_obstacle(const char *unit)

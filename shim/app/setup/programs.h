@@ -9,6 +9,12 @@
 
 #define STEP_WORDS_MAX 8
 
+/* An error of a command whose own advice does not fit a set-up. */
+struct step_error {
+	const char *part;
+	const char *replacement;
+};
+
 /* A kedge command that acts on the installed service. */
 struct kedge_step {
 	const char *words[STEP_WORDS_MAX];
@@ -16,6 +22,7 @@ struct kedge_step {
 	struct bytes input;	     /* Tokens go here, because all users can see arguments. */
 	bool hides_errors;
 	const char *default_timeout; /* for kedge_step_await() without --timeout; may be NULL */
+	const struct step_error *reworded; /* or NULL */
 };
 
 /* Returns the command's JSON output, which the caller releases, or NULL if the command failed. */
