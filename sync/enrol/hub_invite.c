@@ -99,10 +99,12 @@ static enum err place_for(const struct enrol_invitation *invitation, struct site
 	if (invitation->replace)
 		return vacate(site, name, ret_site, problem);
 	if (site && site->state == SITE_JOINED)
-		return problem_say(problem, ERR_PEER_URL_EXISTS,
-				   "site %s has already joined. To move it to another machine, run "
-				   "`kedge site replace %s`",
-				   name, name);
+		return problem_say(
+			problem, ERR_PEER_URL_EXISTS,
+			"site %s has already joined. The second machine of a pair gets its token "
+			"from the first. To move the site to another machine, run "
+			"`kedge site replace %s`",
+			name, name);
 	if (site && (site->state == SITE_REMOVED || site->profile != invitation->profile)) {
 		list_remove(list, site);
 		site = NULL;

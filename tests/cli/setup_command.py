@@ -161,6 +161,40 @@ def single_machine(host):
     check("a single machine saves snapshots", host.saves_nightly())
 
 
+def overridden_settings(host):
+    earlier, later = (DROP_IN.replace("50-setup", name) for name in ("40", "60"))
+    host.write(earlier, "pod-access: all\npod-access-namespaces: '*'\n")
+    check("open Pod access is named", "keeps the Pod access" in " ".join(host.setup("k3s")["choices"]))
+    host.setup("k3s --pod-access off")
+    shown = host.sh("kedge config show /etc/kedge/kedge.yaml | grep ^pod-access:")
+    check("Pod access is closed", "off" in shown, shown)
+    host.refuses("k3s --reset-options", "would get the Pod access")
+    host.sh(f"mv {earlier} {later}")
+    host.refuses("k3s --pod-access off", "60.yaml, line 1")
+    host.sh(f"rm {later}")
+    for changes in (["Restart kedge.service."], []):
+        check("a server with old settings restarts once", host.setup("k3s --pod-access off")["changes"] == changes)
+    own = K3S.replace("50-kedge", "60")
+    host.write(own, "kube-scheduler-arg: [v=2]\n")
+    check("a replaced list is named", f"{own} replaces it" in " ".join(host.setup("k3s")["choices"]))
+    for path, text, message in ((own, "datastore-endpoint:\n", "replaces the datastore-endpoint"),
+                                (own, "datastore-endpoint: # old\n  mysql://db\n", "migrate.md"),
+                                (own, "a:\n\t- b\n", "60.yaml, line 2"),
+                                ("/etc/default/k3s", "K3S_CONFIG_FILE=/srv/k3s.yaml\n", "would ignore")):
+        host.write(path, text)
+        host.refuses("k3s", message)
+        host.sh(f"rm {path}")
+
+
+def failing_service(host):
+    host.sh("systemctl stop kedge; systemd-run --unit squatter --service-type exec systemd-socket-activate "
+            "--listen 127.0.0.1:2381 sleep infinity")
+    check("the port is taken", happens(lambda: host.sh("ss -Hltn sport = 2381")))
+    host.fails("kedge setup k3s", "2381")
+    host.sh("systemctl stop squatter")
+    host.setup("k3s --reset-options --flash")
+
+
 def snapshot_settings(host):
     host.sh("systemctl stop kedge.socket kedge.service; mv /var/lib/kedge/data /srv/data")
     host.write("/etc/kedge/kedge.yaml.d/60-disk.yaml", "data-dir: /srv/data\n")
@@ -186,7 +220,7 @@ def drop_in_files(host):
     check("an override is reported", "overrides the value in /root/a[1].yaml, line 1" in output, output)
 
 
-def grow_to_a_pair(first, hub):
+def grow_to_a_pair(first, second, hub):
     create = "kedge pair create --address 10.0.0.1:2392"
     first.sh("systemctl start k3s")
     check("a dry run announces the stop", "Stop here" in first.sh(f"kedge setup {PAIR} --dry-run"))
@@ -207,6 +241,9 @@ def grow_to_a_pair(first, hub):
     report = first.setup(f"{PAIR} -", hub_token)
     check("the report names the cost of the witness", "needs the uplink" in " ".join(report["choices"]), report)
     check("a repeated run prints the same token", first.setup("k3s")["token"] == report["token"])
+    status, output = second.attempt("kedge setup k3s -", hub_token)
+    check("the hub's token leads the second machine to the right one",
+          status == 1 and "kedgesetup1." in output and "site replace" not in output, output)
     first.refuses("k3s -", "already the site berlin", hub.site_token("add", "oslo"))
     first.refuses("k3s -", "already belongs to a pair", report["token"])
     first.refuses("k3s --witness none", "kedge pair set")
@@ -294,8 +331,10 @@ def main():
         first, second = boot(stack, "first", 1, hub), boot(stack, "second", 2, hub)
         refusals(first)
         single_machine(first)
+        overridden_settings(first)
+        failing_service(first)
         drop_in_files(first)
-        first_token = grow_to_a_pair(first, hub)
+        first_token = grow_to_a_pair(first, second, hub)
         join(second, first, first_token)
         check("the second member saves snapshots", second.saves_nightly())
         second.refuses("k3s --replace-member", "still connected")

@@ -49,8 +49,26 @@ static int is_fatal(const char *directory, int error)
 	return error != ENOENT && error != ENOTDIR && error != ENAMETOOLONG;
 }
 
+struct planned_file {
+	const char *path; /* NULL: there is none, or it has been read */
+	struct bytes text;
+};
+
+static bool read_planned(struct config *config, struct planned_file *planned,
+			 struct findings *findings)
+{
+	bool ok;
+
+	config->reading = planned->path;
+	ok = !planned->path || !planned->text.size ||
+	     config_read_yaml(config, planned->text, findings);
+	config->reading = planned->path = NULL;
+	return ok;
+}
+
 /* Reads FILE.d/NAME.yaml in the order of the names. */
-static bool read_drop_ins(struct config *config, struct findings *findings)
+static bool read_drop_ins(struct config *config, struct planned_file planned,
+			  struct findings *findings)
 {
 	char pattern[2 * PATH_MAX + 16];
 	size_t size = 0;
@@ -67,17 +85,31 @@ static bool read_drop_ins(struct config *config, struct findings *findings)
 	if (result && result != GLOB_NOMATCH)
 		return cannot_read(pattern, errno, findings);
 	for (size_t i = 0; ok && i < config->drop_ins.gl_pathc; i++) {
+		const int order =
+			planned.path ? strcmp(config->drop_ins.gl_pathv[i], planned.path) : -1;
+
+		ok = order < 0 || read_planned(config, &planned, findings);
 		config->reading = config->drop_ins.gl_pathv[i];
-		ok = read_file(config, config->reading, findings);
+		ok = ok && (!order || read_file(config, config->reading, findings));
 	}
 	config->reading = NULL;
-	return ok;
+	return ok && read_planned(config, &planned, findings);
 }
 
 bool config_load_file(struct config *config, const char *path, struct findings *findings)
 {
+	return config_load_planned(config, path, NULL, (struct bytes){0}, findings);
+}
+
+bool config_load_planned(struct config *config, const char *path, const char *planned_path,
+			 struct bytes text, struct findings *findings)
+{
+	struct planned_file planned = {planned_path, text};
+
+	if (!path)
+		return read_planned(config, &planned, findings);
 	config->file = strdup(path);
 	if (!config->file)
 		return cannot_read(path, ENOMEM, findings);
-	return read_file(config, path, findings) && read_drop_ins(config, findings);
+	return read_file(config, path, findings) && read_drop_ins(config, planned, findings);
 }

@@ -167,8 +167,7 @@ static void merge_files(struct k3s_settings *settings, const char *root,
 
 	if (strstr(settings->file, "://"))
 		note_unusable(settings, "the configuration file", "it is a URL");
-	snprintf(path, sizeof(path), "%s.d/%s", settings->file, own);
-	if (strcmp(path, K3S_CONFIG_DROP_IN) != 0)
+	if (strcmp(settings->file, K3S_CONFIG_FILE) != 0)
 		drop_in = NULL;
 	snprintf(path, sizeof(path), "%s%s", root, settings->file);
 	merge_file(settings, path);

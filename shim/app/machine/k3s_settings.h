@@ -16,8 +16,9 @@
 
 #include <jansson.h>
 
+#define K3S_CONFIG_FILE "/etc/rancher/k3s/config.yaml"
 /* `kedge setup k3s` writes this file. */
-#define K3S_CONFIG_DROP_IN "/etc/rancher/k3s/config.yaml.d/50-kedge.yaml"
+#define K3S_CONFIG_DROP_IN K3S_CONFIG_FILE ".d/50-kedge.yaml"
 
 struct k3s_settings {
 	json_t *values;		      /* {NAME: [{"value": TEXT, "source": FILE}...]} */

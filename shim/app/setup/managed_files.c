@@ -66,6 +66,14 @@ void managed_file_print(struct managed_file *file, const char *format, ...)
 		size >= sizeof(text) || !buffer_append(&file->text, bytes_of(text, size));
 }
 
+struct bytes managed_files_text(const struct managed_files *files, const char *path)
+{
+	for (size_t i = 0; i < files->count; i++)
+		if (!strcmp(files->list[i].path, path))
+			return buffer_bytes(&files->list[i].text);
+	return BYTES_LITERAL("");
+}
+
 static bool check_file(struct managed_file *file)
 {
 	char old[FIRST_LINE_BYTES + MANAGED_FILE_BYTES_MAX + 1], first_line[FIRST_LINE_BYTES + 1];

@@ -31,6 +31,8 @@ struct managed_file *managed_files_add(struct managed_files *files, const char *
 				       const char *unit);
 void managed_file_print(struct managed_file *file, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
+/* Returns the planned text of a file, which is empty if the file is not needed. */
+struct bytes managed_files_text(const struct managed_files *files, const char *path);
 /* Fails if a file that has to be written belongs to somebody else. */
 bool managed_files_check(struct managed_files *files);
 bool managed_files_write(struct setup *setup, const struct managed_files *files);

@@ -6,9 +6,19 @@
 #include "shim/app/setup/pair_changes.h"
 #include "shim/app/setup/pair_steps.h"
 #include "shim/app/setup/programs.h"
+#include "shim/app/setup/result_check.h"
 #include "sync/object/object_json.h"
 
 #include <string.h>
+
+/* The hub advises replacing the site, which would cut off the first machine of a pair. */
+static const struct step_error used_token = {
+	"this token was already used with another key",
+	"another machine has already joined with this token from the hub. The second machine of a "
+	"pair needs the token that begins with \"" SETUP_TOKEN_PREFIX "\". To print it, run `kedge "
+	"setup k3s --virtual-ip IP` on the first machine. If there is no such machine, "
+	"see " SETUP_MANUAL "how-to/recover-a-machine.md",
+};
 
 static bool join_hub(struct setup *setup, const struct machine_plan *plan)
 {
@@ -16,6 +26,7 @@ static bool join_hub(struct setup *setup, const struct machine_plan *plan)
 		.words = {"join", "-", "--dry-run"},
 		.passed_flags = {"--name", "--name-from"},
 		.input = plan->hub_token,
+		.reworded = &used_token,
 	};
 	json_t *preview;
 
@@ -85,7 +96,8 @@ static bool prepare(struct setup *setup, struct machine_plan *plan, struct manag
 	virtual_ip_describe(setup, &plan->ip, plan->k3s.data_dir, files);
 	site_options_describe(setup, &plan->options, files);
 	nightly_snapshots_describe(setup, files);
-	return k3s_config_describe(setup, plan, files) && managed_files_check(files);
+	return k3s_config_describe(setup, plan, files) && managed_files_check(files) &&
+	       result_check_kedge(setup, files) && result_check_k3s(setup, files);
 }
 
 static bool enable_checks(struct setup *setup)
@@ -107,10 +119,10 @@ static bool apply(struct setup *setup, const struct machine_plan *plan,
 {
 	return join_hub(setup, plan) && pair_steps_join(setup, plan) &&
 	       k3s_token_write(setup, plan) && make_server_directory(setup, plan) &&
-	       managed_files_write(setup, files) && units_reload(setup) &&
-	       pair_steps_create(setup, plan) && unit_bring_up(setup, "kedge") &&
-	       pair_changes_begin(setup, plan) && await_hub(setup, plan) &&
-	       pair_steps_finish(setup, plan) &&
+	       result_note_stale_server(setup) && managed_files_write(setup, files) &&
+	       units_reload(setup) && pair_steps_create(setup, plan) &&
+	       unit_bring_up(setup, "kedge") && pair_changes_begin(setup, plan) &&
+	       await_hub(setup, plan) && pair_steps_finish(setup, plan) &&
 	       (plan->options.virtual_ip ? unit_bring_up : unit_retire)(setup, "keepalived") &&
 	       nightly_snapshots_enable(setup) && enable_checks(setup) &&
 	       k3s_enable_renewal(setup) && pair_changes_finish(setup, plan);

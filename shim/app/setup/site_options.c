@@ -157,5 +157,7 @@ void site_options_describe(struct setup *setup, const struct site_options *optio
 				  ? "read the logs of"
 				  : "read the logs of, run commands in, and connect to",
 			  options->pod_access_namespaces);
+	} else if (json_object_get(options->json, "pod-access")) {
+		managed_file_print(file, "pod-access: 'off'\n");
 	}
 }
