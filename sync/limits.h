@@ -162,6 +162,7 @@
 #define ENROL_ADDRESS_BYTES_MAX 260	   /* a DNS name of 253, colon and port */
 #define ENROL_CERTIFICATE_BYTES_MAX 2048   /* DER, P-256; ours have some 450 */
 #define ENROL_CAS_MAX 4			   /* trusted at once: one, and room to change it */
+#define ENROL_KEYS_MAX 16		   /* of a site; each replacement of a member adds one */
 #define ENROL_MESSAGE_BYTES_MAX (16 * KIB) /* request and answer; about 0.5 and 1 KiB */
 #define ENROL_TOKEN_BYTES_MAX (8 * KIB)	   /* printed; one with one address has about 700 */
 #define ENROL_FILE_BYTES_MAX (32 * MIB)	   /* ENROL_SITES_MAX entries of 600 bytes, and room */

@@ -39,6 +39,7 @@ part pair_lineage tests/pair/lineage.py build/kedge
 part pair_merges tests/pair/merges.py build/kedge
 part pair_bad_disk tests/pair/bad_disk.py build/kedge
 part pair_leases tests/pair/deferred_leases.py build/kedge
+part pair_site_key tests/pair/site_key.py build/kedge
 part pair_identity tests/pair/identity.py build/kedge
 part pair_repair tests/faults/unattended/repair.py build/kedge
 part corruption tests/faults/corruption/run.py build/kedge --only 4 5 12 26 45 80 100531

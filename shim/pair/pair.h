@@ -52,6 +52,9 @@ struct pair_hooks {
 	bool (*on_role)(void *context, enum pair_role role, uint64_t epoch, bool unfenced);
 	/* Called before this member leads although its peer may have assigned later revisions. */
 	void (*on_unfenced)(void *context);
+	/* Called before the replacement of the peer is stored.  An error cancels the replacement.
+	 * May be NULL. */
+	enum err (*before_replace)(void *context, char problem[PAIR_PROBLEM_BYTES]);
 	/* The process must restart, to recover from what is on the disk or to install a full
 	 * copy. */
 	void (*on_restart)(void *context, const char *why);

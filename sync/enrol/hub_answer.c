@@ -53,6 +53,12 @@ static bool has_key_of(const struct asking *asking, const struct enrol_site *sit
 	       !memcmp(site->key, asking->fingerprint, KEY_FINGERPRINT_BYTES);
 }
 
+static bool is_endorsed_by(const struct asking *asking, const struct enrol_site *site)
+{
+	return site->state != SITE_INVITED &&
+	       endorsement_holds(asking->request.endorsements, asking->request.csr, site->key);
+}
+
 /* To who has shown neither key nor token, nothing is told of what there is. */
 static enum err refuse_unknown(const struct asking *asking)
 {
@@ -120,7 +126,7 @@ static enum err judge_token(const struct asking *asking, const struct enrol_site
 
 static enum err judge(const struct asking *asking, const struct enrol_site *site)
 {
-	if (site && has_key_of(asking, site))
+	if (site && (has_key_of(asking, site) || is_endorsed_by(asking, site)))
 		return judge_known(asking, site);
 	if (site && site->state != SITE_REMOVED && asking->request.proof.size &&
 	    has_token_of(asking, site))
@@ -202,9 +208,9 @@ static enum err give(const struct asking *asking, struct enrol_site *site)
 	if (!e && site->state == SITE_INVITED) {
 		site->state = SITE_JOINED;
 		site->joined_s = asking->now_s;
-		memcpy(site->key, asking->fingerprint, KEY_FINGERPRINT_BYTES);
 	}
 	if (!e) {
+		memcpy(site->key, asking->fingerprint, KEY_FINGERPRINT_BYTES);
 		site->expires_s = certificate_until_s(certificate);
 		if (!hub_certify_entry(asking->hub, site, certificate))
 			e = problem_of_openssl(asking->problem, "sign a certificate");
@@ -238,7 +244,7 @@ static enum err answer_here(struct asking *asking)
 	return hub_change_end(&change, e, asking->now_s, asking->problem);
 }
 
-/* A renewal needs no other hub: they admit a site by its key, whichever certificate it has. */
+/* Only a new key concerns the other hubs, because they admit a site by its key. */
 static enum err answer_anybody(struct asking *asking)
 {
 	const struct hub_edit edit = {.fn = answer_by, .context = asking};
@@ -252,7 +258,7 @@ static enum err answer_anybody(struct asking *asking)
 	site = list_find(&hub->list, asking->request.name);
 	if (!e) /* anybody can ask; so first by what is in memory */
 		e = judge(asking, site);
-	is_for_all = !e && hub->place && site && site->state == SITE_INVITED;
+	is_for_all = !e && hub->place && site && !has_key_of(asking, site);
 	if (!e && !is_for_all)
 		e = answer_here(asking);
 	pthread_mutex_unlock(&hub->change);

@@ -235,8 +235,9 @@ static void say_no(const struct enrol_site *site, const char *name, char why[ENR
 			site->name, when, site->name);
 	} else {
 		problem_say(why, ERR_MEMBER_NOT_FOUND,
-			    "this certificate is of an earlier site named %.63s; another machine "
-			    "now has that name. This server keeps running without sync, and `kedge "
+			    "this certificate is of an earlier site named %.63s, or of a replaced "
+			    "member; another machine now has that name. This server keeps running "
+			    "without sync, and `kedge "
 			    "diff` lists its changes that the hub does not have. To reconnect, run "
 			    "`kedge site add NEW-NAME` or `kedge site replace %.63s` at "
 			    "the hub, then `kedge join --replace -` here with the new token",

@@ -4,6 +4,7 @@
 #include "sync/enrol/file.h"
 #include "sync/enrol/identity.h"
 #include "sync/enrol/problem.h"
+#include "sync/enrol/site_keys.h"
 #include "sync/wire.h"
 
 #include <dirent.h>
@@ -170,18 +171,18 @@ static enum err remove_others(const char *folder, struct bytes bundle, bool *ret
 	return e;
 }
 
-/* Ignores the certificates, because a running server reloads renewed ones. */
-static bool is_same(const struct identity_file *a, const struct identity_file *b)
+/* Ignores renewed certificates and their keys, because a running server reloads them. */
+static bool is_same(const struct identity_file *a, const struct site_keys *b)
 {
 	const struct enrol_identity *one = &a->about, *other = &b->about;
 
-	if (!a->pair.key || !b->pair.key)
-		return a->pair.key == b->pair.key;
+	if (!a->pair.key || !b->count)
+		return !a->pair.key && !b->count;
 	return !strcmp(one->name, other->name) && one->profile == other->profile &&
 	       !memcmp(&one->cluster, &other->cluster, sizeof(one->cluster)) &&
 	       one->hub_count == other->hub_count &&
 	       !memcmp(one->hubs, other->hubs, sizeof(one->hubs)) &&
-	       EVP_PKEY_eq(a->pair.key, b->pair.key) == 1;
+	       site_keys_find(b, a->pair.key) < b->count;
 }
 
 static enum err take(const char *folder, struct bytes bundle, bool *ret_changed,
@@ -207,7 +208,8 @@ static enum err take(const char *folder, struct bytes bundle, bool *ret_changed,
 enum err identity_bundle_take(const char *data_dir, struct bytes bundle, bool *ret_changed,
 			      bool *ret_is_another, char problem[ENROL_PROBLEM_BYTES])
 {
-	struct identity_file before = {0}, now = {0};
+	struct identity_file before = {0};
+	struct site_keys now = {.count = 0};
 	char folder[PATH_BYTES], unread[ENROL_PROBLEM_BYTES];
 	enum err e = is_valid(bundle)
 			     ? folder_make(data_dir, false, folder, problem)
@@ -221,10 +223,10 @@ enum err identity_bundle_take(const char *data_dir, struct bytes bundle, bool *r
 	identity_load(folder, &before, unread); /* a corrupt file is replaced */
 	e = take(folder, bundle, ret_changed, problem);
 	if (!e)
-		e = identity_load(folder, &now, problem);
+		e = site_keys_load(folder, &now, problem);
 	*ret_is_another = !e && !is_same(&before, &now);
 	identity_fini(&before);
-	identity_fini(&now);
+	site_keys_fini(&now);
 	return e;
 }
 

@@ -11,6 +11,7 @@
 #include "sync/enrol/markers.h"
 #include "sync/enrol/message.h"
 #include "sync/enrol/problem.h"
+#include "sync/enrol/site_keys.h"
 #include "sync/enrol/text.h"
 
 #include <openssl/sha.h>
@@ -203,6 +204,8 @@ static enum err save(const struct joining *joining, const struct identity_file *
 		e = remove_leftovers(joining->folder, joining->problem);
 	if (!e)
 		e = file_remove(joining->folder, HUB_SEEN_FILE, joining->problem);
+	if (!e)
+		e = file_remove(joining->folder, SITE_KEYS_FILE, joining->problem);
 	if (!e)
 		box_let_in(joining->options->data_dir);
 	folder_unlock(lock);

@@ -9,7 +9,7 @@
  *			the same key and is answered again; gone when site.pem is there
  *
  * The key stays the same when a certificate is renewed, for the hub knows a site by it; a join
- * makes a new one.
+ * makes a new one, and so does the replacement of a member (site_keys.h).
  *
  * The clock of a site may be wrong.  Nothing here refuses because of it: the hub's certificate is
  * valid from 1970 on, and a certificate's time is judged by the hub's clock alone.  A clock that is

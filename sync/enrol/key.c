@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/key.h"
 
+#include "sync/wire.h"
+
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/sha.h>
@@ -101,6 +103,61 @@ EVP_PKEY *request_take(struct bytes der)
 	}
 	X509_REQ_free(request);
 	return key;
+}
+
+/* --- endorsements ----------------------------------------------------------------------------- */
+
+#define ENDORSEMENT_PURPOSE "kedge endorse 1"
+#define SIGNATURE_BYTES_MAX 72 /* ECDSA with P-256, in DER */
+
+bool endorsement_make(EVP_PKEY *former, struct bytes request, struct buffer *endorsements)
+{
+	uint8_t signature[SIGNATURE_BYTES_MAX], *spki = NULL;
+	EVP_MD_CTX *context = EVP_MD_CTX_new();
+	size_t size = sizeof(signature);
+	bool ok = context && i2d_PUBKEY(former, &spki) == (int)SPKI_BYTES &&
+		  EVP_DigestSignInit(context, NULL, EVP_sha256(), NULL, former) == 1 &&
+		  EVP_DigestSignUpdate(context, ENDORSEMENT_PURPOSE, sizeof(ENDORSEMENT_PURPOSE)) ==
+			  1 &&
+		  EVP_DigestSignUpdate(context, request.data, request.size) == 1 &&
+		  EVP_DigestSignFinal(context, signature, &size) == 1 &&
+		  wire_put_bytes(endorsements, bytes_of(spki, SPKI_BYTES)) &&
+		  wire_put_bytes(endorsements, bytes_of(signature, size));
+
+	OPENSSL_free(spki);
+	EVP_MD_CTX_free(context);
+	return ok;
+}
+
+static bool is_signed(struct bytes request, struct bytes spki, struct bytes signature)
+{
+	EVP_PKEY *key = d2i_PUBKEY(NULL, &spki.data, (long)spki.size);
+	EVP_MD_CTX *context = EVP_MD_CTX_new();
+	bool ok = key && context &&
+		  EVP_DigestVerifyInit(context, NULL, EVP_sha256(), NULL, key) == 1 &&
+		  EVP_DigestVerifyUpdate(context, ENDORSEMENT_PURPOSE,
+					 sizeof(ENDORSEMENT_PURPOSE)) == 1 &&
+		  EVP_DigestVerifyUpdate(context, request.data, request.size) == 1 &&
+		  EVP_DigestVerifyFinal(context, signature.data, signature.size) == 1;
+
+	EVP_MD_CTX_free(context);
+	EVP_PKEY_free(key);
+	return ok;
+}
+
+bool endorsement_holds(struct bytes endorsements, struct bytes request,
+		       const uint8_t former[KEY_FINGERPRINT_BYTES])
+{
+	uint8_t fingerprint[KEY_FINGERPRINT_BYTES];
+	struct wire wire = wire_of(endorsements);
+	struct bytes spki, signature;
+
+	while (wire_take_bytes(&wire, SPKI_BYTES, &spki) && spki.size == SPKI_BYTES &&
+	       wire_take_bytes(&wire, SIGNATURE_BYTES_MAX, &signature))
+		if (SHA256(spki.data, spki.size, fingerprint) &&
+		    !memcmp(fingerprint, former, sizeof(fingerprint)))
+			return is_signed(request, spki, signature);
+	return false;
 }
 
 /* --- proofs ----------------------------------------------------------------------------------- */

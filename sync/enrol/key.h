@@ -27,6 +27,13 @@ bool request_make(EVP_PKEY *key, const char *name, struct buffer *der);
 /* The public key of a request that is signed with it; what else it says does not count. */
 EVP_PKEY *request_take(struct bytes der);
 
+/* With an endorsement, a former key of a site signs the request of a newer key.  It consists of the
+ * former public key and the signature, each with its length in front.  This appends one. */
+bool endorsement_make(EVP_PKEY *former, struct bytes request, struct buffer *endorsements);
+/* Whether the key with this fingerprint has endorsed the request.  Verifies one signature. */
+bool endorsement_holds(struct bytes endorsements, struct bytes request,
+		       const uint8_t former[KEY_FINGERPRINT_BYTES]);
+
 /* --- proofs ----------------------------------------------------------------------------------- */
 
 #define PROOF_BYTES 64

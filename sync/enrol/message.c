@@ -36,6 +36,7 @@ static const struct message_field request_parts[] = {
 	[1] = PART(BYTES, enrol_request, name),
 	[2] = PART(BYTES, enrol_request, csr),
 	[3] = PART(BYTES, enrol_request, proof),
+	[4] = PART(BYTES, enrol_request, endorsements),
 };
 
 enum err enrol_request_encode(const struct enrol_request *request, struct buffer *buffer)

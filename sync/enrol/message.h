@@ -15,7 +15,8 @@
 struct enrol_request {
 	struct bytes name;
 	struct bytes csr;
-	struct bytes proof; /* empty: a renewal */
+	struct bytes proof;	   /* empty: a renewal */
+	struct bytes endorsements; /* by former keys of the site; see key.h */
 };
 
 struct enrol_answer {

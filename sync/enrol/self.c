@@ -5,6 +5,7 @@
 #include "sync/enrol/identity.h"
 #include "sync/enrol/message.h"
 #include "sync/enrol/problem.h"
+#include "sync/enrol/site_keys.h"
 #include "sync/enrol/text.h"
 
 #include <pthread.h>
@@ -199,15 +200,33 @@ static enum err check_same(const struct enrol_identity *before, const struct enr
 		before->name);
 }
 
+/* The certificate may be for any key of the site. */
+static enum err read_answer(struct enrol_self *self, struct bytes answer,
+			    struct identity_file *ret_identity, char problem[ENROL_PROBLEM_BYTES])
+{
+	struct identity_wanted wanted = {self->identity.about.name, self->identity.pair.key,
+					 self->identity.ca, self->identity.ca_count};
+	enum err e = identity_of_answer(&wanted, answer, ret_identity, problem);
+	char ignored[ENROL_PROBLEM_BYTES];
+	struct site_keys keys;
+
+	if (!e || site_keys_load(self->folder, &keys, ignored))
+		return e;
+	for (size_t i = 0; e && i < keys.count; i++) {
+		wanted.key = keys.list[i];
+		e = identity_of_answer(&wanted, answer, ret_identity, ignored);
+	}
+	site_keys_fini(&keys);
+	return e;
+}
+
 /* Under change and the folder's lock. */
 static enum err put_in_force(struct enrol_self *self, struct bytes answer,
 			     char problem[ENROL_PROBLEM_BYTES])
 {
 	const struct enrol_identity *about = &self->identity.about;
-	struct identity_wanted wanted = {about->name, self->identity.pair.key, self->identity.ca,
-					 self->identity.ca_count};
 	struct identity_file identity = {0};
-	enum err e = identity_of_answer(&wanted, answer, &identity, problem);
+	enum err e = read_answer(self, answer, &identity, problem);
 
 	if (!e)
 		e = check_same(about, &identity.about, problem);

@@ -19,6 +19,7 @@ enum err edge_open(struct sync_daemon *daemon)
 	struct daemon_site *site;
 
 	enrol_self_identity(daemon->self, &daemon->identity);
+	key_change_load(daemon);
 	if (daemon->leading.pair.number)
 		return ERR_OK; /* when this box leads */
 	return daemon_add_site(daemon, NULL, &site);
@@ -33,6 +34,7 @@ void edge_open_again(struct sync_daemon *daemon)
 	if (enrol_self_refresh(daemon->self, &changed, problem))
 		log_error("sync: cannot read the site's identity", LOG_STRING("error", problem));
 	enrol_self_identity(daemon->self, &daemon->identity);
+	key_change_load(daemon);
 	retry_add(daemon, &enrolled);
 }
 
@@ -42,7 +44,7 @@ void edge_open_again(struct sync_daemon *daemon)
 struct renewal_call {
 	struct loop_job job;
 	struct sync_daemon *daemon;
-	struct buffer request;
+	struct renewal_requests requests;
 	struct buffer answer;
 	struct enrol_credentials pem;
 	enum err e;
@@ -50,29 +52,46 @@ struct renewal_call {
 };
 
 /* One that was reached and refuses says more than one that was not.  Who stops waits for none. */
-static void call_hubs(struct loop_job *job)
+static enum err call_hubs(struct renewal_call *call, const struct buffer *request,
+			  char why[ENROL_PROBLEM_BYTES])
 {
-	struct renewal_call *call = container_of(job, struct renewal_call, job);
 	const struct enrol_identity *identity = &call->daemon->identity;
 	const atomic_bool *is_over = &call->daemon->is_stopping;
 	char problem[ENROL_PROBLEM_BYTES];
+	enum err result = ERR_TIMEOUT;
 
-	call->e = ERR_TIMEOUT;
-	for (size_t i = 0; call->e && i < identity->hub_count && !*is_over; i++) {
+	why[0] = 0;
+	for (size_t i = 0; result && i < identity->hub_count && !*is_over; i++) {
 		enum err e = join_call_within(JOIN_CALL_MS, is_over, identity->hubs[i],
-					      bytes_of_string(call->pem.ca),
-					      buffer_bytes(&call->request), &call->answer, problem);
+					      bytes_of_string(call->pem.ca), buffer_bytes(request),
+					      &call->answer, problem);
 
-		if (e == ERR_TIMEOUT && call->problem[0])
+		if (e == ERR_TIMEOUT && why[0])
 			continue;
-		call->e = e;
-		memcpy(call->problem, problem, sizeof(problem));
+		result = e;
+		memcpy(why, problem, sizeof(problem));
 	}
+	return result;
+}
+
+/* If all requests fail, the first failure is reported. */
+static void send_requests(struct loop_job *job)
+{
+	struct renewal_call *call = container_of(job, struct renewal_call, job);
+	enum err e = call_hubs(call, &call->requests.list[0], call->problem);
+	char ignored[ENROL_PROBLEM_BYTES];
+
+	call->e = e;
+	for (size_t i = 1; e && e != ERR_TIMEOUT && i < call->requests.count; i++)
+		e = call_hubs(call, &call->requests.list[i], ignored);
+	if (!e || e == ERR_TIMEOUT)
+		call->e = e;
 }
 
 static void call_free(struct renewal_call *call)
 {
-	buffer_fini(&call->request);
+	for (size_t i = 0; i < call->requests.count; i++)
+		buffer_fini(&call->requests.list[i]);
 	buffer_fini(&call->answer);
 	enrol_credentials_fini(&call->pem);
 	free(call);
@@ -93,6 +112,7 @@ static void renewed(struct loop_job *job)
 		enrol_self_identity(daemon->self, &daemon->identity);
 		log_info("sync: the certificate was renewed",
 			 LOG_INT("expires", daemon->identity.expires_s));
+		key_change_renewed(daemon);
 		links_kick(daemon->links);
 		turn_is_taken(daemon);
 	}
@@ -107,12 +127,11 @@ static enum err start_renewal(struct sync_daemon *daemon)
 	if (!call)
 		return fault(ERR_NOMEM, "a renewal");
 	call->daemon = daemon;
-	call->job = (struct loop_job){.work = call_hubs, .done = renewed};
-	call->request = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX);
+	call->job = (struct loop_job){.work = send_requests, .done = renewed};
 	call->answer = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX);
 	e = enrol_self_credentials(daemon->self, &call->pem) ? ERR_OK : ERR_NOMEM;
 	if (!e)
-		e = enrol_self_request(daemon->self, &call->request, call->problem);
+		e = key_change_requests(daemon, &call->requests, call->problem);
 	if (!e)
 		e = loop_offload(daemon->loop, &call->job);
 	if (e)
@@ -156,6 +175,7 @@ void edge_tick(struct sync_daemon *daemon)
 	if (turn_is_due(daemon) && !daemon->renewal.pause_ms &&
 	    seen.now_ms - daemon->renewal.tried_ms > RENEWAL_PATIENCE_MS)
 		daemon->renewal.from_ms = 0; /* though it went well lately */
+	seen.is_due |= key_change_tick(daemon);
 	registry_tick(daemon);
 	retry_tick(daemon);
 	replacement_tick(daemon);

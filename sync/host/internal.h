@@ -11,6 +11,7 @@
 #include "sync/host/daemon.h"
 #include "sync/host/dates.h"
 #include "sync/host/events.h"
+#include "sync/host/key_change.h"
 #include "sync/host/pair_role.h"
 #include "sync/host/pause.h"
 #include "sync/host/registry.h"
@@ -110,6 +111,7 @@ struct sync_daemon {
 	char hub_state[LINK_PROBLEM_BYTES]; /* how it goes with the hub, in words */
 	char refusal[LINK_PROBLEM_BYTES];   /* refusal.h */
 	struct renewal renewal;
+	struct key_change_state key_change;
 	struct pair_duty leading;
 	int64_t boot_ms; /* by the date: dates.c */
 	struct events events;

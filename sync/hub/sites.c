@@ -81,7 +81,7 @@ static void went(struct sync_hub *hub, const struct enrol_site *enrolled)
 		return;
 	if (enrolled->profile == PROFILE_TWIN)
 		site->is_removed = true;
-	close_links_of(site, enrolled->name, "the site was removed from the hub");
+	close_links_of(site, enrolled->name, "the site was removed from the hub, or has a new key");
 }
 
 static void on_changed(void *context, enum enrol_change change, const struct enrol_site *enrolled)

@@ -4,6 +4,7 @@
 #include "api/proto/pair.pb-c.h"
 #include "shim/base/log.h"
 #include "shim/base/slice.h"
+#include "sync/enrol/key_claim.h"
 #include "sync/host/join_call.h"
 #include "sync/hub/hub.h"
 
@@ -22,7 +23,7 @@ struct hub_witness_job {
 	struct link_reply *reply;
 	struct buffer question;
 	struct buffer answer;
-	bool is_of_a_site;
+	enum witness_sender sender;
 	bool ok;
 };
 
@@ -32,7 +33,7 @@ static void on_work(struct loop_job *job)
 	const struct sync_hub *hub = pending->hub;
 
 	pending->ok = hub->witness(hub->witness_context, buffer_bytes(&pending->question),
-				   pending->is_of_a_site, &pending->answer);
+				   pending->sender, &pending->answer);
 }
 
 static void on_done(struct loop_job *job)
@@ -61,18 +62,25 @@ static bool is_of_a_site(const struct sync_hub *hub, uint64_t pair)
 
 /* A pair's number is the start of its id. A site may not register a pair with another number.
  */
-static bool is_about(struct bytes question, uint64_t pair)
+static enum witness_sender sender_of(struct sync_hub *hub, struct bytes question, uint64_t pair)
 {
 	Kedge__Pair__WitnessQuestion *message =
 		kedge__pair__witness_question__unpack(NULL, question.size, question.data);
+	enum witness_sender sender = SENDER_UNKNOWN;
 	uint64_t number = 0;
 
 	if (!message)
-		return false;
+		return sender;
 	if (message->pair.len >= sizeof(number))
 		memcpy(&number, message->pair.data, sizeof(number));
+	if (message->key_claim.len &&
+	    key_claim_is_replaced(hub->daemon->hub,
+				  bytes_of(message->key_claim.data, message->key_claim.len)))
+		sender = SENDER_REPLACED;
+	else if ((number | 1) == pair && is_of_a_site(hub, pair))
+		sender = SENDER_SITE;
 	kedge__pair__witness_question__free_unpacked(message, NULL);
-	return (number | 1) == pair;
+	return sender;
 }
 
 static enum err answer_later(struct sync_hub *hub, uint64_t pair, struct bytes question,
@@ -86,8 +94,7 @@ static enum err answer_later(struct sync_hub *hub, uint64_t pair, struct bytes q
 	*pending = (struct hub_witness_job){.job = {.work = on_work, .done = on_done},
 					    .hub = hub,
 					    .reply = reply,
-					    .is_of_a_site = is_of_a_site(hub, pair) &&
-							    is_about(question, pair),
+					    .sender = sender_of(hub, question, pair),
 					    .question = BUFFER_INIT(QUESTION_BYTES_MAX),
 					    .answer = BUFFER_INIT(QUESTION_BYTES_MAX)};
 	if (buffer_append(&pending->question, question))
@@ -119,6 +126,22 @@ bool witness_requests_handle(struct sync_hub *hub, struct bytes request, struct 
 
 /* --- a member of a pair ----------------------------------------------------------------------- */
 
+/* Protobuf merges a message into the one that precedes it. */
+static bool append_claim(const char *data_dir, struct buffer *request)
+{
+	Kedge__Pair__WitnessQuestion message = KEDGE__PAIR__WITNESS_QUESTION__INIT;
+	struct buffer claim = BUFFER_INIT(KEY_CLAIM_BYTES_MAX);
+	uint8_t packed[QUESTION_BYTES_MAX];
+	size_t size;
+
+	key_claim_make(data_dir, &claim);
+	message.key_claim =
+		(ProtobufCBinaryData){claim.size, (uint8_t *)(uintptr_t)buffer_bytes(&claim).data};
+	size = kedge__pair__witness_question__pack(&message, packed);
+	buffer_fini(&claim);
+	return buffer_append(request, bytes_of(packed, size));
+}
+
 bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question,
 		      struct buffer *answer, char problem[SYNC_PROBLEM_BYTES])
 {
@@ -136,7 +159,8 @@ bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question
 		e = enrol_self_credentials(self, &pem) &&
 				    buffer_append(&request, BYTES_LITERAL(MARK)) &&
 				    buffer_append(&request, bytes_of(&pair, sizeof(pair))) &&
-				    buffer_append(&request, question)
+				    buffer_append(&request, question) &&
+				    append_claim(data_dir, &request)
 			    ? ERR_TIMEOUT
 			    : daemon_say(problem, "out of memory");
 	}

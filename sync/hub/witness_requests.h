@@ -16,10 +16,15 @@
 struct link_reply;
 struct sync_hub;
 
-/* Answers a witness request.  It runs on a pool thread, and may wait for the disk.  is_ours: the
- * pair is connected as a site, and may be registered.  Returns false if the request is
- * malformed. */
-typedef bool sync_witness_fn(void *context, struct bytes question, bool is_ours,
+enum witness_sender {
+	SENDER_UNKNOWN,
+	SENDER_SITE,	 /* the pair is connected as a site, and may be registered */
+	SENDER_REPLACED, /* a former member of its pair (sync/enrol/key_claim.h) */
+};
+
+/* Answers a witness request.  It runs on a pool thread, and may wait for the disk.  Returns false
+ * if the request is malformed. */
+typedef bool sync_witness_fn(void *context, struct bytes question, enum witness_sender sender,
 			     struct buffer *answer);
 
 /* Sends a member's witness request to its hub, with the site's certificates.  Tries each address of

@@ -59,6 +59,7 @@ void sync_problems_add_own(struct sync_daemon *daemon, struct problems *problems
 				"No Kubernetes object of this site is replicated: %s.",
 				registry->why);
 	pod_access_add_problem(daemon, problems);
+	key_change_add_problem(daemon, problems);
 }
 
 static void add_site(const struct fleet *fleet, const struct fleet_site *site,

@@ -10,6 +10,8 @@
 #include "shim/pair/membership/membership.h"
 #include "shim/pair/witness/witness_token.h"
 #include "shim/store/store.h"
+#include "sync/enrol/file.h"
+#include "sync/enrol/site_keys.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -123,13 +125,23 @@ static int preview_leave(const struct invocation *call, const char *kept)
 	return verb_print(call, &out);
 }
 
+/* The member that keeps the data remains the site, whose key the other member still has. */
+static enum err leave(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
+		      char problem[PAIR_PROBLEM_BYTES])
+{
+	enum err e = pair_check_removal(data_dir, ret_kept, problem);
+
+	if (!e && !ret_kept[0] && file_exists(data_dir, STORE_DB_NAME))
+		e = site_keys_add(data_dir, true, problem);
+	return e ? e : pair_remove_member(data_dir, ret_kept, problem);
+}
+
 int pair_leave_run(const struct invocation *call)
 {
 	char problem[PAIR_PROBLEM_BYTES] = "", kept[PAIR_PROBLEM_BYTES] = "";
 	bool is_dry_run = invocation_has(call, "--dry-run");
 
-	if ((is_dry_run ? pair_check_removal : pair_remove_member)(call->location.data_dir, kept,
-								   problem))
+	if ((is_dry_run ? pair_check_removal : leave)(call->location.data_dir, kept, problem))
 		return verb_cannot(problem, "remove %s from its pair", call->location.data_dir);
 	if (is_dry_run)
 		return preview_leave(call, kept);

@@ -153,7 +153,8 @@ static struct votes *find_votes(struct hub_witness *witness)
 }
 
 /* An unfenced hub does not reply, because in a split brain both of its members would vote. */
-static bool on_question(void *context, struct bytes bytes, bool is_ours, struct buffer *answer)
+static bool on_question(void *context, struct bytes bytes, enum witness_sender sender,
+			struct buffer *answer)
 {
 	struct hub_witness *witness = context;
 	struct votes *votes = paired_is_unfenced(witness->program) ? NULL : find_votes(witness);
@@ -162,7 +163,11 @@ static bool on_question(void *context, struct bytes bytes, bool is_ours, struct 
 
 	if (!votes || !witness_decode(bytes, &question))
 		return false;
-	if (!is_ours)
+	if (sender == SENDER_REPLACED)
+		question.denial =
+			"the hub refuses this machine, because another one has replaced it. "
+			"Do not promote it";
+	if (sender != SENDER_SITE)
 		question.registration_refusal =
 			"the hub registers a pair only while the pair is connected to it as a site";
 	return witness_answer(votes, &question, answer, &kind);

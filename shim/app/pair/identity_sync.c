@@ -3,12 +3,14 @@
 
 #include "shim/base/log.h"
 #include "sync/enrol/identity_bundle.h"
+#include "sync/enrol/site_keys.h"
 
 #include <stdlib.h>
 
 /* The first byte of a message. */
 #define MESSAGE_REQUEST 1
 #define MESSAGE_IDENTITY 2
+#define MESSAGE_READS_KEYS 3 /* precedes the others since 0.6.0; see site_keys_note_peer() */
 
 /* For how long the pair must have been in sync before a member restarts for a new identity. */
 #define OPERATOR_WAIT_S 60 /* the operator is about to restart the member that has joined */
@@ -23,6 +25,8 @@ struct identity_sync {
 	enum pair_role role;
 	uint64_t session; /* in which `agreed` was exchanged; 0: none */
 	struct buffer agreed;
+	uint64_t reads_keys_session; /* in which the peer last sent MESSAGE_READS_KEYS */
+	bool is_peer_excluded;
 	bool must_restart; /* the stored identity differs from that of the running server */
 	bool awaits_operator;
 	bool has_served;    /* this process may have clients */
@@ -43,7 +47,7 @@ static void plan_restart(struct identity_sync *sync)
 	sync->settled_s = 0;
 }
 
-static enum err send_message(struct identity_sync *sync, uint8_t kind, struct bytes bundle)
+static enum err send_frame(struct identity_sync *sync, uint8_t kind, struct bytes bundle)
 {
 	struct buffer message = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX + 1);
 	bool ok = buffer_append(&message, bytes_of(&kind, 1)) && buffer_append(&message, bundle);
@@ -53,6 +57,15 @@ static enum err send_message(struct identity_sync *sync, uint8_t kind, struct by
 
 	identity_bundle_fini(&message);
 	return e;
+}
+
+static enum err send_message(struct identity_sync *sync, uint8_t kind, struct bytes bundle)
+{
+	enum err e = sync->is_peer_excluded
+			     ? ERR_STOPPED
+			     : send_frame(sync, MESSAGE_READS_KEYS, bytes_of(NULL, 0));
+
+	return e ? e : send_frame(sync, kind, bundle);
 }
 
 /* --- sending ---------------------------------------------------------------------------------- */
@@ -138,17 +151,25 @@ static void receive_identity(struct identity_sync *sync, uint64_t session, struc
 		agree(sync, session, &ours);
 }
 
-static void on_message(void *context, uint64_t session, struct buffer *message)
+static void receive(struct identity_sync *sync, uint64_t session, struct bytes bytes)
 {
-	struct identity_sync *sync = context;
-	struct bytes bytes = buffer_bytes(message);
-
-	if (bytes.size == 1 && bytes.data[0] == MESSAGE_REQUEST && leads(sync->role)) {
+	if (bytes.size == 1 && bytes.data[0] == MESSAGE_READS_KEYS) {
+		sync->reads_keys_session = session;
+	} else if (bytes.size == 1 && bytes.data[0] == MESSAGE_REQUEST && leads(sync->role)) {
 		sync->session = 0;
 		send_identity(sync);
 	} else if (bytes.size && bytes.data[0] == MESSAGE_IDENTITY) {
 		receive_identity(sync, session, bytes_of(bytes.data + 1, bytes.size - 1));
 	}
+	site_keys_note_peer(sync->data_dir, sync->reads_keys_session != session);
+}
+
+static void on_message(void *context, uint64_t session, struct buffer *message)
+{
+	struct identity_sync *sync = context;
+
+	if (!sync->is_peer_excluded)
+		receive(sync, session, buffer_bytes(message));
 	identity_bundle_fini(message);
 	*message = BUFFER_INIT(0);
 }
@@ -174,6 +195,14 @@ void identity_sync_role(struct identity_sync *sync, enum pair_role role)
 		send_identity(sync);
 	else if (role == PAIR_CATCHING_UP && sync->transport)
 		send_message(sync, MESSAGE_REQUEST, bytes_of(NULL, 0));
+}
+
+enum err identity_sync_exclude_peer(struct identity_sync *sync, char problem[PROBLEM_BYTES])
+{
+	enum err e = site_keys_add(sync->data_dir, false, problem);
+
+	sync->is_peer_excluded = !e;
+	return e;
 }
 
 /* The restart waits until the pair is in sync, so that the peer can take over. */

@@ -18,6 +18,7 @@
 #define SHIM_APP_PAIR_IDENTITY_SYNC_H
 
 #include "shim/base/buffer.h"
+#include "shim/base/problem.h"
 #include "shim/pair/election/election.h"
 #include "shim/pair/transport/transport.h"
 
@@ -30,6 +31,9 @@ void identity_sync_open(struct identity_sync *sync,
 void identity_sync_free(struct identity_sync *sync);  /* after the pair has stopped */
 
 void identity_sync_role(struct identity_sync *sync, enum pair_role role);
+/* Call it before the other member is replaced.  It stores a new key for the site, and exchanges no
+ * identity until the process restarts, because the old member can connect until then. */
+enum err identity_sync_exclude_peer(struct identity_sync *sync, char problem[PROBLEM_BYTES]);
 /* Call it every second.  True: the process must hand over its role and restart. */
 bool identity_sync_tick(struct identity_sync *sync);
 /* For TRANSPORT_IDENTITY. */

@@ -213,6 +213,13 @@ static void on_unfenced(void *context)
 		sync_daemon_doubt(program->sync);
 }
 
+static enum err before_replace(void *context, char problem[PAIR_PROBLEM_BYTES])
+{
+	struct program *program = context;
+
+	return identity_sync_exclude_peer(program->identity, problem);
+}
+
 static void on_sync_ready(void *context, uint64_t epoch)
 {
 	struct program *program = context;
@@ -284,6 +291,7 @@ bool paired_open(struct program *program)
 		.on_change = on_change,
 		.on_role = on_role,
 		.on_unfenced = on_unfenced,
+		.before_replace = before_replace,
 		.on_restart = on_restart,
 		.on_repair = on_repair,
 		.on_fault = on_fault,

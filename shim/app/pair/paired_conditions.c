@@ -14,6 +14,7 @@
 #define DEGRADED "The pair is degraded, and new writes are on one disk only: "
 #define IF_IT_LASTS "No action is needed. If this lasts, read the logs of both members."
 #define THEN_ACKNOWLEDGE " Then run `kedge pair acknowledge`."
+#define NOT_IF_REPLACED " Never promote a machine that has been replaced."
 #define RECOVER_PEER                                                                               \
 	"Start the other member, or repair the network between the members. Promoting this member" \
 	" can lose acknowledged writes, so do that only if the other member's data is lost for"    \
@@ -79,7 +80,10 @@ __attribute__((format(printf, 4, 5))) static void add(const struct condition_lis
 	va_start(args, format);
 	vsnprintf(cause, sizeof(cause), format, args);
 	va_end(args);
-	snprintf(advice, sizeof(advice), "%s%s", remedy,
+	snprintf(advice, sizeof(advice), "%s%s%s", remedy,
+		 needs_leader && !list->status->other.number && list->status->facts.epoch
+			 ? NOT_IF_REPLACED
+			 : "",
 		 needs_leader ? list->view->promotion_advice : "");
 	list->fn(list->context, &(struct pair_condition){id, cause, advice});
 }
@@ -493,6 +497,6 @@ void pair_promotion_risk(const struct pair_status *status, char ret_text[CONDITI
 		 " other member has is not served after a promotion. Such writes are merged or"
 		 " saved to a file if that member returns with its disk, and are lost otherwise. If"
 		 " the other member is still serving, the pair has a split brain until the members"
-		 " reconnect.",
+		 " reconnect." NOT_IF_REPLACED,
 		 evidence, status->stream.head);
 }

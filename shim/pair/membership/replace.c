@@ -72,6 +72,7 @@ const char *replace_member(struct reconfigure *change, const struct addresses *a
 			   enum pair_policy policy, struct buffer *token)
 {
 	static char problem[PAIR_PROBLEM_BYTES];
+	const struct pair_hooks *hooks = &change->core->hooks;
 	struct member_record member = change->core->state.member;
 	bool moves = addresses && addresses->list[0][0];
 	const char *obstacle = replace_check(change, addresses);
@@ -88,9 +89,11 @@ const char *replace_member(struct reconfigure *change, const struct addresses *a
 		member.is_available = policy == POLICY_AVAILABLE;
 	if (pair_invite(&member, token, problem))
 		return problem;
+	if (hooks->before_replace && hooks->before_replace(hooks->context, problem))
+		return problem;
 	change->core->state.member = member;
 	if (pair_state_write(&change->core->state, problem)) {
-		change->core->hooks.on_fault(change->core->hooks.context, ERR_STORAGE);
+		hooks->on_fault(hooks->context, ERR_STORAGE);
 		return problem;
 	}
 	change->has_invited = true;

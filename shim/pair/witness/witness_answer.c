@@ -71,12 +71,28 @@ static void log_answer(const struct witness_request *request, const struct witne
 		 LOG_STRING("answer", reply->kind == REPLY_YES ? "yes" : "no"));
 }
 
+/* A vote is denied instead of refused, because the policy `available` treats a refusal like an
+ * unreachable witness. */
+static void deny(struct votes *votes, struct witness_request request, struct witness_reply *reply)
+{
+	enum witness_request_kind kind = request.kind;
+
+	request.kind = WITNESS_POLL;
+	votes_answer(votes, &request, reply);
+	if (kind != WITNESS_POLL)
+		reply->kind = kind == WITNESS_VOTE ? REPLY_NO : REPLY_REFUSED;
+	snprintf(reply->text, sizeof(reply->text), "%s", request.denial);
+}
+
 bool witness_answer(struct votes *votes, const struct witness_request *request,
 		    struct buffer *answer, enum witness_reply_kind *ret_kind)
 {
 	struct witness_reply reply;
 
-	votes_answer(votes, request, &reply);
+	if (request->denial)
+		deny(votes, *request, &reply);
+	else
+		votes_answer(votes, request, &reply);
 	log_answer(request, &reply);
 	*ret_kind = reply.kind;
 	return encode(&reply, answer);

@@ -43,6 +43,8 @@ struct witness_request {
 	uint8_t credential[PAIR_CREDENTIAL_BYTES]; /* REGISTER: see witness_token.h; zeroed: none */
 	/* Set at the witness, never sent: why this client may not register a new pair, or NULL. */
 	const char *registration_refusal;
+	/* Likewise: why witness_answer() must change nothing for this client, or NULL. */
+	const char *denial;
 };
 
 enum witness_reply_kind {

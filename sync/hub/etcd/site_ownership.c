@@ -310,7 +310,7 @@ static void close_links(struct owned_twin *twin)
 {
 	sync_site_close_links(
 		twin->site->site,
-		twin->is_removed ? "the site was removed from the hub"
+		twin->is_removed ? "the site was removed from the hub, or has a new key"
 				 : "the site moved to another hub, or the etcd is unreachable");
 }
 
