@@ -6,6 +6,8 @@
 #define SYNC_FLEET_CONTROL_H
 
 #include "shim/base/table.h"
+#include "sync/fleet/control_image_warning.h"
+#include "sync/fleet/control_images.h"
 #include "sync/fleet/control_revisions.h"
 #include "sync/fleet/controller.h"
 #include "sync/fleet/job_result.h"
@@ -50,6 +52,7 @@ struct site_slot {
 	uint8_t *marks;
 	uint8_t all_marks;
 	struct job_summary jobs;
+	struct slot_images images;
 	char *blocked;	     /* why; NULL: the site is not blocked */
 	bool is_excluded;    /* it is blocked because the hub does not replicate a namespace */
 	bool has_bad_value;  /* it is blocked by one of its own values */
@@ -73,6 +76,8 @@ struct tracked_site {
 	bool allows_unencrypted;
 	bool separates_revisions;
 	bool needs_labels;
+	bool are_nodes_counted; /* No Node has changed since the next field was set. */
+	bool has_several_nodes;
 	json_t *labels;
 	json_t *namespaces; /* the list that the hub replicates, as a string; NULL: all */
 	char values[REVISION_NAME_BYTES];
@@ -113,6 +118,7 @@ struct tracked_placement {
 	bool has_orphaning; /* an orphaning deletion has not been recorded yet */
 	char refusal[FLEET_MESSAGE_BYTES];
 	char warning[FLEET_MESSAGE_BYTES]; /* about objects that the sync rules exclude */
+	struct image_warning image_warning;
 	const char *obstacle; /* the phase that keeps them from being released, or NULL */
 	char obstacle_message[FLEET_MESSAGE_BYTES];
 
@@ -161,6 +167,9 @@ struct range_result *control_read(struct fleet_controller *controller, struct wo
 				  const struct range_op *ranges, size_t count);
 struct kv *control_get(struct fleet_controller *controller, struct workspace *work,
 		       const struct bytes *keys, size_t count, int64_t revision);
+/* Reads the objects whose object keys begin with the range's key, and returns them with those. */
+struct range_result *control_read_twin(struct fleet_controller *controller, struct workspace *work,
+				       const char *site, struct range_op range);
 /* Clears a failure that the size of an answer caused, so that only one site bears it.  Returns
  * whether there was such a failure. */
 bool control_excuse_size(struct fleet_controller *controller);
@@ -261,6 +270,10 @@ struct site_delivery control_delivery(const struct fleet_controller *controller,
 bool control_prepare(struct fleet_controller *controller, struct workspace *work,
 		     struct site_slot *slot, struct rollout_target target,
 		     struct site_delivery *delivery);
+/* false: the site may be unable to read an unencrypted Secret, or the read failed. */
+bool control_accepts_secrets(struct fleet_controller *controller, struct workspace *work,
+			     const struct tracked_site *site,
+			     char ret_message[FLEET_MESSAGE_BYTES]);
 /* Finds out, without writing, whether the current revision could be delivered. */
 void control_rehearse(struct fleet_controller *controller, struct site_slot *slot,
 		      const struct site_view *view);

@@ -3,22 +3,13 @@
 
 #include "sync/fleet/stored_path.h"
 
-#include <stdlib.h>
-
 #define RESOURCES "spec.resources"
 
 static double requested_bytes(struct bytes claim)
 {
-	static const char prefixes[] = "KMGTPE";
 	json_t *json = stored_json(claim);
-	char *unit;
-	double bytes = strtod(object_json_text(json, RESOURCES ".requests.storage"), &unit);
-	const char *prefix = *unit ? strchr(prefixes, *unit == 'k' ? 'K' : *unit) : NULL;
+	double bytes = stored_quantity(object_json_text(json, RESOURCES ".requests.storage"));
 
-	for (ptrdiff_t i = 0; prefix && i <= prefix - prefixes; i++)
-		bytes *= unit[1] == 'i' ? 1024 : 1000;
-	if (*unit == 'm')
-		bytes /= 1000;
 	json_decref(json);
 	return bytes;
 }

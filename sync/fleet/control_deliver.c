@@ -72,6 +72,19 @@ static bool find_target(const struct site_slot *slot, struct rollout_target *ret
 	       (slot->state != DELIVERY_FAILED || receipt->request == REQUEST_RESET);
 }
 
+static bool needs_delivery(const struct site_slot *slot)
+{
+	struct rollout_target target;
+
+	return find_target(slot, &target) && !control_awaits_images(slot, target.revision);
+}
+
+static bool needs_holders(const struct site_slot *slot)
+{
+	return slot->images.needs_write && slot->stage != PLACEMENT_NO_STAGE &&
+	       !slot->placement->spec.is_paused;
+}
+
 static bool take_room(int64_t *room, const struct site_slot *slot)
 {
 	if (slot->stage == PLACEMENT_NO_STAGE)
@@ -94,7 +107,6 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 				      const struct site_slot *slot)
 {
 	const struct receipt *receipt = &slot->receipt;
-	struct rollout_target target;
 
 	if (!control_is_due(controller, slot->retry_ms) || slot->site->has_partial_twin)
 		return ACTION_NONE;
@@ -102,7 +114,7 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 		return ACTION_ASK;
 	if (slot->jobs.has_success && !receipt->applying[0])
 		return ACTION_RECORD;
-	if (slot->blocked || !find_target(slot, &target))
+	if (slot->blocked || (!needs_delivery(slot) && !needs_holders(slot)))
 		return ACTION_NONE;
 	if (receipt->applying[0] && slot->may_continue)
 		return ACTION_WRITE;
@@ -119,7 +131,7 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 
 static bool has_room(struct stage_room *room, const struct site_slot *slot, enum slot_action action)
 {
-	if (action == ACTION_RECORD)
+	if (action == ACTION_RECORD || (action != ACTION_NONE && !needs_delivery(slot)))
 		return true;
 	if (action == ACTION_ASK)
 		return slot->site->is_disconnected || cancels_removal(slot) ||
@@ -254,7 +266,11 @@ static bool plan_objects(struct fleet_controller *controller, struct workspace *
 			 struct site_plan *plan)
 {
 	struct rollout_target target;
+	enum image_gate gate;
 
+	*plan = (struct site_plan){.txn = {.work = work}};
+	if (!needs_delivery(slot))
+		return control_plan_images(controller, slot, *delivery, plan);
 	find_target(slot, &target);
 	assert(!slot->blocked);
 	if (!slot->receipt.applying[0])
@@ -266,6 +282,9 @@ static bool plan_objects(struct fleet_controller *controller, struct workspace *
 		TEXT_SET(slot->skipped.live, slot->placement->live);
 		return false;
 	}
+	gate = control_gate_images(controller, slot, target.revision, delivery, plan);
+	if (gate != GATE_OPEN)
+		return gate == GATE_WRITE;
 	site_plan_make(work, delivery, plan);
 	if (plan->kind == PLAN_BLOCKED)
 		control_block(slot, plan->message);

@@ -121,6 +121,20 @@ bool control_may_deliver_fields(const struct site_slot *slot)
 
 /* --- the delivery ----------------------------------------------------------------------------- */
 
+struct bytes control_render_object(struct workspace *work, const struct revision_object *object,
+				   const struct site_values *values)
+{
+	struct revision_object only = *object;
+	json_t *used =
+		used_values(work, &(struct fleet_revision){.objects = &only, .count = 1}, values);
+	char problem[FLEET_MESSAGE_BYTES];
+	struct bytes value =
+		used ? site_fields_render(work, object->value, used, problem) : object->value;
+
+	json_decref(used);
+	return value;
+}
+
 struct field_rendering {
 	const struct fleet_store *store;
 	struct workspace *work;

@@ -20,6 +20,9 @@ void control_begin_round(struct fleet_controller *controller, struct workspace *
 			 struct tracked_placement *placement);
 bool control_may_deliver_fields(const struct site_slot *slot);
 
+/* The object with the site's present values; empty if one of them is missing or unfit. */
+struct bytes control_render_object(struct workspace *work, const struct revision_object *object,
+				   const struct site_values *values);
 /* Puts the site's values into the changes that were read.  false: the site is blocked, or, if the
  * message is empty, the result cannot be validated now. */
 bool control_render_fields(struct fleet_controller *controller, struct workspace *work,

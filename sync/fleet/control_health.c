@@ -24,13 +24,14 @@ void control_note_twin_key(struct fleet_controller *controller, struct tracked_s
 	workspace_init(&work);
 	key = api_service_object_key(&work, key);
 	controller->needs_reload |= work.failed;
+	site->are_nodes_counted &= !key_starts_with(key, "minions/");
 	for (struct site_slot *slot = site->slots; slot; slot = slot->next) {
 		const struct revision_object *object =
 			slot->marked ? revision_find(slot->marked, key) : NULL;
 
 		if (object)
 			slot->marks[object - slot->marked->objects] |= MARK_STALE;
-		matters |= object || slot->blocked ||
+		matters |= object || slot->blocked || control_images_depend_on(slot, key) ||
 			   (slot->receipt.awaited.count && object_kind_has(key, KIND_RUNS_ONCE));
 	}
 	workspace_fini(&work);
@@ -166,7 +167,9 @@ static enum delivery_state state_of(const struct fleet_controller *controller,
 		.has_held_changes = slot->site->has_held_changes,
 		.is_blocked = slot->blocked != NULL,
 		.is_excluded = slot->is_excluded,
-		.needs_refresh = control_needs_refresh(slot) || control_has_new_fields(slot),
+		.needs_refresh = control_needs_refresh(slot) || control_has_new_fields(slot) ||
+				 slot->images.is_pending,
+		.download = control_download_state(slot, controller->now_ms),
 		.is_catching_up =
 			hook_log_is_awaited(&slot->placement->rollout.hooks, &slot->receipt),
 		.health = health_of(slot),
@@ -258,11 +261,14 @@ static void describe_progress(const struct site_slot *slot, char *message)
 		message_set(message, "%.*s has not become ready %s", BYTES_ARGS(key), when);
 }
 
-void control_describe(const struct site_slot *slot, char ret_message[FLEET_MESSAGE_BYTES])
+static void describe_state(const struct site_slot *slot, char *ret_message)
 {
 	static const char *const texts[DELIVERY_STATES] = {
 		[DELIVERY_READY] = "The site has the revision, and all objects are ready",
 		[DELIVERY_WAITING] = "The delivery has not begun",
+		[DELIVERY_DOWNLOADING] = "The site is downloading images",
+		[DELIVERY_BLOCKED] =
+			"The download of images has failed, and the site keeps what it runs",
 		[DELIVERY_AWAY] =
 			"The site is connected, but does not answer. Check that its controller "
 			"manager runs, and that the namespace " RECEIPT_NAMESPACE " is replicated",
@@ -283,5 +289,17 @@ void control_describe(const struct site_slot *slot, char ret_message[FLEET_MESSA
 		describe_progress(slot, ret_message);
 	else
 		text_set(ret_message, FLEET_MESSAGE_BYTES,
-			 slot->state == DELIVERY_BLOCKED ? slot->blocked : texts[slot->state]);
+			 slot->state == DELIVERY_BLOCKED && slot->blocked ? slot->blocked
+									  : texts[slot->state]);
+}
+
+void control_describe(const struct site_slot *slot, char ret_message[FLEET_MESSAGE_BYTES])
+{
+	bool has_note = slot->images.message && !slot->blocked && slot->state != DELIVERY_WAITING &&
+			slot->state != DELIVERY_AWAY;
+	char state[FLEET_MESSAGE_BYTES];
+
+	describe_state(slot, state);
+	message_set(ret_message, "%s%s%s", state, has_note ? ". " : "",
+		    has_note ? slot->images.message : "");
 }

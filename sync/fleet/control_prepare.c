@@ -73,16 +73,21 @@ static struct range_result *read_resource(struct fleet_controller *controller,
 					  struct workspace *work, const char *site,
 					  const char *resource, int64_t limit)
 {
-	struct range_op range =
-		control_prefix(work, site_twin_key(work, site, bytes_of_string(resource)));
-	const char *registry = (const char *)site_twin_key(work, site, BYTES_LITERAL("")).data;
-	struct range_result *result;
+	return control_read_twin(
+		controller, work, site,
+		(struct range_op){.key = bytes_of_string(resource), .limit = limit});
+}
 
-	range.limit = limit;
-	result = control_read(controller, work, &range, 1);
-	for (size_t i = 0; result && i < result->kv_count; i++)
-		slice_skip(&result->kvs[i].key, registry);
-	return result;
+bool control_accepts_secrets(struct fleet_controller *controller, struct workspace *work,
+			     const struct tracked_site *site, char ret_message[FLEET_MESSAGE_BYTES])
+{
+	const struct range_result *found;
+
+	if (site->allows_unencrypted)
+		return true;
+	found = read_resource(controller, work, site->name, "secrets/", SECRETS_MAX);
+	return found &&
+	       site_check_encryption(found, site->has_held_at_hub, site->name, ret_message);
 }
 
 static bool writes_resource(const struct site_changes *changes, const char *resource)
@@ -110,12 +115,9 @@ static bool check_site(struct fleet_controller *controller, struct workspace *wo
 		if (!found || !site_check_version(found, minor, message))
 			return false;
 	}
-	if (!site->allows_unencrypted && writes_resource(&delivery->changes, "secrets/")) {
-		found = read_resource(controller, work, delivery->site, "secrets/", SECRETS_MAX);
-		if (!found ||
-		    !site_check_encryption(found, site->has_held_at_hub, delivery->site, message))
-			return false;
-	}
+	if (writes_resource(&delivery->changes, "secrets/") &&
+	    !control_accepts_secrets(controller, work, site, message))
+		return false;
 	if (writes_resource(&delivery->changes, "services/specs/")) {
 		found = read_resource(controller, work, delivery->site, "services/specs/",
 				      SERVICES_MAX);

@@ -111,6 +111,7 @@ static void remove_slot(struct site_slot *slot)
 	placement->slots[slot->index] = placement->slots[--placement->slot_count];
 	placement->slots[slot->index]->index = slot->index;
 	free(slot->marks);
+	free(slot->images.message);
 	free(slot->blocked);
 	free(slot);
 }
@@ -330,6 +331,7 @@ static void finish_inspection(struct fleet_controller *controller, const struct 
 	assert(site->is_queued && site == controller->queue_first);
 	for (struct site_slot *slot = site->slots; slot; slot = slot->next) {
 		control_examine(controller, slot);
+		control_examine_images(controller, slot, view);
 		control_rehearse(controller, slot, view);
 	}
 	if (controller->has_failed)

@@ -49,6 +49,12 @@ void control_stage_message(const struct tracked_placement *placement,
 			    "Stage %s has no sites. Check the selectors against kubectl get sites "
 			    "--show-labels",
 			    stage->name);
+	else if (phase == STAGE_PROGRESSING && counts->states[DELIVERY_DOWNLOADING])
+		message_set(ret_message,
+			    "Stage %s is in progress, with %lld of %lld sites ready and %lld "
+			    "downloading images",
+			    stage->name, (long long)counts->ready, (long long)counts->selected,
+			    (long long)counts->states[DELIVERY_DOWNLOADING]);
 	else if (phase == STAGE_PROGRESSING)
 		message_set(ret_message, "Stage %s is in progress, with %lld of %lld sites ready",
 			    stage->name, (long long)counts->ready, (long long)counts->selected);
@@ -136,9 +142,12 @@ static json_t *make_counts(const struct stage_counts *counts, size_t stage_count
 		for (size_t j = 0; j < DELIVERY_STATES; j++)
 			sum.states[j] += counts[i].states[j];
 	}
+	/* Clients rely on the counts that they know to add up. */
+	sum.states[DELIVERY_WAITING] += sum.states[DELIVERY_DOWNLOADING];
 	json = json_pack("{sI}", "selected", (json_int_t)sum.selected);
 	for (size_t j = 0; j < DELIVERY_STATES; j++)
-		json_object_set_new(json, count_names[j], json_integer(sum.states[j]));
+		if (count_names[j])
+			json_object_set_new(json, count_names[j], json_integer(sum.states[j]));
 	return json;
 }
 
@@ -156,11 +165,19 @@ static json_t *make_stages(const struct tracked_placement *placement)
 	return stages;
 }
 
+/* A download that only takes its time needs no attention. */
+static bool lacks_images(const struct site_slot *slot)
+{
+	return slot->state == DELIVERY_READY ? slot->images.progress != IMAGES_HELD
+					     : slot->state == DELIVERY_DOWNLOADING &&
+						       slot->images.progress >= IMAGES_FAILING;
+}
+
 static bool has_problem(const struct site_slot *slot)
 {
 	return slot->stage != PLACEMENT_NO_STAGE &&
 	       (slot->state >= DELIVERY_HELD || slot->state == DELIVERY_MODIFIED ||
-		slot->receipt.replaced);
+		slot->receipt.replaced || lacks_images(slot));
 }
 
 /* The worst states first, and then by name, so that two controllers write the same list. */
@@ -228,6 +245,20 @@ static json_t *make_status(const struct tracked_placement *placement, int64_t no
 			 make_conditions(placement, phase, message, now_ms));
 }
 
+static void add_images(struct fleet_controller *controller, struct tracked_placement *placement,
+		       json_t *status)
+{
+	const char *warning = control_image_warning(controller, placement);
+	json_int_t downloading = 0;
+
+	for (size_t i = 0; i < placement->spec.stage_count; i++)
+		downloading += placement->situation.counts[i].states[DELIVERY_DOWNLOADING];
+	if (placement->spec.images.helper)
+		json_object_set_new(status, "sitesDownloading", json_integer(downloading));
+	if (warning)
+		json_object_set_new(status, "imageWarning", json_string(warning));
+}
+
 static void save_status(struct fleet_controller *controller, struct tracked_placement *placement,
 			json_t *status)
 {
@@ -277,6 +308,7 @@ void control_write_status(struct fleet_controller *controller, struct tracked_pl
 		return;
 	placement->next_status_ms = controller->now_ms + STATUS_PAUSE_MS;
 	status = make_status(placement, controller->now_ms);
+	add_images(controller, placement, status);
 	if (status && (placement->spec.wants_recheck ||
 		       !json_equal(status, json_object_get(placement->spec.object, "status"))))
 		save_status(controller, placement, status);

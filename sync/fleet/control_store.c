@@ -9,11 +9,12 @@
 
 struct range_op control_prefix(struct workspace *work, struct bytes prefix)
 {
-	/* Every prefix ends with a slash, and '0' is the next character. */
 	struct bytes stem = bytes_of(prefix.data, prefix.size ? prefix.size - 1 : 0);
+	uint8_t last = prefix.size ? prefix.data[stem.size] : '/';
 
+	last++; /* Every prefix ends with an ASCII character. */
 	return (struct range_op){.key = prefix,
-				 .end = WORKSPACE_JOIN(work, stem, BYTES_LITERAL("0"))};
+				 .end = WORKSPACE_JOIN(work, stem, bytes_of(&last, 1))};
 }
 
 /* The controller writes and deletes the keys that it has read. */
@@ -48,6 +49,20 @@ struct range_result *control_read(struct fleet_controller *controller, struct wo
 	for (size_t i = 0; i < count && !controller->has_failed; i++)
 		controller->has_failed = !is_within(&ranges[i], &results[i]);
 	return controller->has_failed ? NULL : results;
+}
+
+struct range_result *control_read_twin(struct fleet_controller *controller, struct workspace *work,
+				       const char *site, struct range_op range)
+{
+	const char *registry = (const char *)site_twin_key(work, site, BYTES_LITERAL("")).data;
+	struct range_result *result;
+
+	range.key = site_twin_key(work, site, range.key);
+	range.end = control_prefix(work, range.key).end;
+	result = control_read(controller, work, &range, 1);
+	for (size_t i = 0; result && i < result->kv_count; i++)
+		slice_skip(&result->kvs[i].key, registry);
+	return result;
 }
 
 bool control_excuse_size(struct fleet_controller *controller)

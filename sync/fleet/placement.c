@@ -8,6 +8,9 @@
 #include <stdlib.h>
 
 #define DEFAULT_DEADLINE_MS (10 * 60 * INT64_C(1000))
+#define DEFAULT_DOWNLOAD_MS (6 * 3600 * INT64_C(1000))
+#define DEFAULT_HELPER "busybox:1.37-musl"
+#define ALSO_MAX 64 /* as in the definition */
 #define DEFAULT_MIN_READY_PERCENT 50
 #define DURATION_PART_MAX 99999 /* as in the definition's pattern */
 
@@ -118,6 +121,35 @@ static bool read_stages(struct placement *placement, const json_t *stages)
 	return true;
 }
 
+static bool is_image(const json_t *value)
+{
+	return json_string_length(value) &&
+	       strcspn(json_string_value(value), " \t\r\n") == json_string_length(value);
+}
+
+static bool read_images(struct placement *placement, const json_t *json)
+{
+	const json_t *helper = json_object_get(json, "helper"),
+		     *also = json_object_get(json, "also");
+	struct placement_images images = {helper ? json_string_value(helper) : DEFAULT_HELPER, also,
+					  DEFAULT_DOWNLOAD_MS};
+	bool is_list = !also || (json_is_array(also) && json_array_size(also) <= ALSO_MAX);
+
+	if (helper && !is_image(helper))
+		return refuse(placement, NULL, "images.helper",
+			      "use an image such as " DEFAULT_HELPER);
+	for (size_t i = 0; i < json_array_size(also); i++)
+		is_list &= is_image(json_array_get(also, i));
+	if (!is_list)
+		return refuse(placement, NULL, "images.also", "use a list of up to 64 images");
+	if (!read_duration(json_object_get(json, "deadline"), &images.deadline_ms) ||
+	    !images.deadline_ms)
+		return refuse(placement, NULL, "images.deadline", "use a duration such as 6h");
+	if (json_is_object(json))
+		placement->images = images;
+	return true;
+}
+
 static bool read_spec(struct placement *placement, const json_t *spec)
 {
 	const char *existing = object_json_text(spec, "existing");
@@ -137,7 +169,8 @@ static bool read_spec(struct placement *placement, const json_t *spec)
 	if (!read_duration(json_object_get(spec, "progressDeadline"), &placement->deadline_ms) ||
 	    !placement->deadline_ms)
 		return refuse(placement, NULL, "progressDeadline", "use a duration such as 10m");
-	return read_stages(placement, json_object_get(spec, "stages"));
+	return read_images(placement, json_object_get(spec, "images")) &&
+	       read_stages(placement, json_object_get(spec, "stages"));
 }
 
 static void read_recheck(struct placement *placement, json_t *spec)

@@ -28,12 +28,19 @@ struct placement_stage {
 	struct site_share min_ready;
 };
 
+struct placement_images {
+	const char *helper; /* NULL: the Placement has no spec.images */
+	const json_t *also; /* an array of strings, or NULL */
+	int64_t deadline_ms;
+};
+
 struct placement {
 	json_t *object; /* owns the texts and selectors; NULL: there is no Placement */
 	const json_t *selector;
 	struct placement_stage stages[PLACEMENT_STAGES_MAX];
 	size_t stage_count; /* 0 if the Placement is invalid */
 	int64_t deadline_ms;
+	struct placement_images images;
 	bool is_paused;
 	bool replaces_existing;
 	bool adopts_releases;

@@ -17,6 +17,7 @@ const char *const delivery_state_names[DELIVERY_STATES] = {
 	[DELIVERY_MODIFIED] = "Modified",
 	[DELIVERY_PROGRESSING] = "Progressing",
 	[DELIVERY_WAITING] = "Waiting",
+	[DELIVERY_DOWNLOADING] = "Downloading",
 	[DELIVERY_AWAY] = "Away",
 	[DELIVERY_HELD] = "Held",
 	[DELIVERY_BLOCKED] = "Blocked",
@@ -48,6 +49,11 @@ static const struct {
 	{"kedge.dev/fields", offsetof(struct receipt, fields), true},
 	{"kedge.dev/offered-fields", offsetof(struct receipt, offered_fields), true},
 	{"kedge.dev/offered-round", offsetof(struct receipt, offered_round), true},
+	{"kedge.dev/images", offsetof(struct receipt, images.running), true},
+	{"kedge.dev/good-images", offsetof(struct receipt, images.good), true},
+	{"kedge.dev/previous-images", offsetof(struct receipt, images.previous), true},
+	{"kedge.dev/download", offsetof(struct receipt, images.download), false},
+	{"kedge.dev/download-ms", offsetof(struct receipt, images.download_ms), true},
 };
 
 #define ANNOTATIONS (sizeof(annotations) / sizeof(*annotations))
@@ -252,7 +258,11 @@ static enum delivery_state state_before_delivery(const struct delivery_facts *fa
 	if (receipt_is_asked(receipt) && !receipt_is_answered(receipt) &&
 	    !receipt_is_fresh(receipt, facts->now_ms))
 		return facts->has_held_changes ? DELIVERY_HELD : DELIVERY_AWAY;
-	return DELIVERY_WAITING;
+	if (facts->download == DOWNLOAD_NONE)
+		return DELIVERY_WAITING;
+	if (facts->has_held_changes)
+		return DELIVERY_HELD;
+	return facts->download == DOWNLOAD_BLOCKED ? DELIVERY_BLOCKED : DELIVERY_DOWNLOADING;
 }
 
 enum delivery_state delivery_state_of(const struct delivery_facts *facts)

@@ -24,6 +24,15 @@ enum receipt_request {
 	REQUEST_SKIP_HOOKS, /* a reset that leaves out missed hooks; it is stored as a reset */
 };
 
+/* The numbers name sets of holders (image_holder.h), and 0 stands for none. */
+struct receipt_images {
+	int64_t running;		    /* of the applied revision */
+	int64_t good;			    /* with which the site was last ready */
+	int64_t previous;		    /* is kept for a rollback */
+	char download[REVISION_NAME_BYTES]; /* the revision for which the site downloads, or "" */
+	int64_t download_ms;		    /* when that began */
+};
+
 struct receipt {
 	int64_t generation; /* 0: there is no receipt */
 	int64_t observed;
@@ -45,6 +54,7 @@ struct receipt {
 	struct job_list awaited;    /* the identities of Jobs that have not been seen to succeed */
 	struct job_list installing; /* the sources of the install hooks that have yet to run */
 	int64_t hook_sequence;	    /* see hook_log_position() */
+	struct receipt_images images;
 	/* The controller only reads these two. */
 	int64_t checked_generation; /* the delivery after which the site looked for held changes */
 	bool has_held;		    /* it found some, and has had some ever since */
@@ -89,6 +99,7 @@ enum delivery_state {
 	DELIVERY_MODIFIED,
 	DELIVERY_PROGRESSING,
 	DELIVERY_WAITING,
+	DELIVERY_DOWNLOADING,
 	DELIVERY_AWAY,
 	DELIVERY_HELD,
 	DELIVERY_BLOCKED,
@@ -98,11 +109,14 @@ enum delivery_state {
 
 extern const char *const delivery_state_names[DELIVERY_STATES]; /* "Ready" */
 
+enum download_state { DOWNLOAD_NONE, DOWNLOAD_RUNNING, DOWNLOAD_BLOCKED };
+
 struct delivery_facts {
 	const struct receipt *receipt;
 	const char *revision; /* the Placement's current one */
 	int64_t deadline_ms;
 	int64_t now_ms;
+	enum download_state download;
 	bool is_disconnected;  /* according to the Site object */
 	bool has_partial_twin; /* likewise */
 	bool has_held_changes; /* the same; false proves nothing, because that object lags */

@@ -187,7 +187,8 @@ static enum stage_phase judge_sites(const struct placement_stage *stage,
 	if (states[DELIVERY_FAILED] + states[DELIVERY_BLOCKED] - counts->bad_values >
 	    rollout_failures_allowed(stage, counts))
 		return STAGE_HALTED;
-	if (states[DELIVERY_PROGRESSING] || states[DELIVERY_WAITING])
+	if (states[DELIVERY_PROGRESSING] || states[DELIVERY_WAITING] ||
+	    states[DELIVERY_DOWNLOADING])
 		return STAGE_PROGRESSING;
 	return counts->ready < rollout_sites_needed(stage, counts) ? STAGE_NEEDS_SITES
 								   : STAGE_PASSED;

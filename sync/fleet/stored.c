@@ -144,6 +144,18 @@ struct bytes stored_json_print(struct workspace *work, const json_t *object)
 	return bytes_of(text, json_dumpb(object, text, size, flags));
 }
 
+double stored_quantity(const char *text)
+{
+	static const char prefixes[] = "KMGTPE";
+	char *unit;
+	double value = strtod(text, &unit);
+	const char *prefix = *unit ? strchr(prefixes, *unit == 'k' ? 'K' : *unit) : NULL;
+
+	for (ptrdiff_t i = 0; prefix && i <= prefix - prefixes; i++)
+		value *= unit[1] == 'i' ? 1024 : 1000;
+	return *unit == 'm' ? value / 1000 : value;
+}
+
 /* --- editing ---------------------------------------------------------------------------------- */
 
 struct stored_edit stored_edit_empty(struct workspace *work, const struct stored_object *object)

@@ -62,6 +62,8 @@ json_t *stored_json(struct bytes value);
 /* A value that is stored as JSON, with all its fields so that it can be written back; or NULL. */
 json_t *stored_json_parse(struct bytes value);
 struct bytes stored_json_print(struct workspace *work, const json_t *object);
+/* The value of a quantity such as "100m" or "2Gi". */
+double stored_quantity(const char *text);
 
 /* --- editing ---------------------------------------------------------------------------------- */
 

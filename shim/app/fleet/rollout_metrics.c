@@ -27,7 +27,7 @@ struct rollout_metrics {
 
 /* --- the page --------------------------------------------------------------------------------- */
 
-enum { PHASE, STALLED, WARNING, SITES, PLACEMENT_METRICS };
+enum { PHASE, STALLED, WARNING, SITES, DOWNLOADING, PLACEMENT_METRICS };
 
 static const struct metric_row heads[PLACEMENT_METRICS] = {
 	[PHASE] = {"placement_phase", "Always 1. The label gives the phase of the Placement.", 0},
@@ -36,6 +36,8 @@ static const struct metric_row heads[PLACEMENT_METRICS] = {
 		     0},
 	[WARNING] = {"placement_warning", "1 if the Placement's status has a warning.", 0},
 	[SITES] = {"placement_sites", "The Placement's selected sites in each state.", 0},
+	[DOWNLOADING] = {"placement_downloading_sites",
+			 "The Placement's waiting sites that are downloading images.", 0},
 };
 
 /* A client can write any text into a status, which must not make the whole page unreadable. */
@@ -59,6 +61,9 @@ static bool write_placement(struct buffer *parts, const char *name, const json_t
 	fits &= buffer_append_format(&parts[WARNING],
 				     FAMILY "placement_warning{placement=\"%s\"} %d\n", name,
 				     *object_json_text(placement, "status.warning") != 0);
+	fits &= buffer_append_format(
+		&parts[DOWNLOADING], FAMILY "placement_downloading_sites{placement=\"%s\"} %lld\n",
+		name, (long long)object_json_integer(placement, "status.sitesDownloading"));
 	for (void *at = json_object_iter(sites); at; at = json_object_iter_next(sites, at)) {
 		const char *state = json_object_iter_key(at);
 

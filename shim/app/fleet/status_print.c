@@ -78,6 +78,14 @@ static bool print_placements(const json_t *rows)
 	return true;
 }
 
+static void print_warning(const char *warning)
+{
+	if (!warning[0])
+		return;
+	putchar('\n');
+	plain_line(stdout, "Warning: %s.", warning);
+}
+
 static bool print_placement(const json_t *report)
 {
 	const json_t *stages = json_object_get(report, "stages"),
@@ -97,10 +105,8 @@ static bool print_placement(const json_t *report)
 		ok = print_table(problems, (const char *[]){"SITE", "STATE", "MESSAGE", NULL},
 				 (const char *[]){"site", "state", "message", NULL});
 	}
-	if (object_json_text(report, "warning")[0]) {
-		putchar('\n');
-		plain_line(stdout, "Warning: %s.", object_json_text(report, "warning"));
-	}
+	print_warning(object_json_text(report, "warning"));
+	print_warning(object_json_text(report, "imageWarning"));
 	return ok;
 }
 
