@@ -4,6 +4,7 @@
 #include "sync/kube/site_card.h"
 #include "tests/sim/fleet/controllers.h"
 #include "tests/sim/fleet/invariants.h"
+#include "tests/sim/fleet/kubelets.h"
 #include "tests/sim/fleet/local_changes.h"
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/servers.h"
@@ -203,6 +204,22 @@ static void check_silence(void)
 	}
 }
 
+/* Each revision needs one holder, because all Deployments run on all nodes. */
+static void check_holders(void)
+{
+	EACH_SITE (site)
+		for (int i = 0; i < OBJECTS; i++) {
+			int placement = catalog[i].placement;
+
+			if (catalog[i].kind == SIM_DEPLOYMENT &&
+			    world.model.placements[placement].has_images &&
+			    (!kubelets_hold(&site->edge, placement, fleet_object(i).fields[0]) ||
+			     kubelets_count_holders(&site->edge, placement) > 2))
+				world_fail("F11", "%s has the wrong holders for %s", site->name,
+					   catalog[i].key);
+		}
+}
+
 void convergence_check(void)
 {
 	world_trace("the faults stop");
@@ -215,4 +232,5 @@ void convergence_check(void)
 	local_changes_check();
 	roll_out_without_one_site();
 	check_silence();
+	check_holders();
 }

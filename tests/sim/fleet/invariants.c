@@ -3,6 +3,7 @@
 
 #include "sync/fleet/revision.h"
 #include "sync/kube/site_card.h"
+#include "tests/sim/fleet/kubelets.h"
 #include "tests/sim/fleet/local_changes.h"
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/servers.h"
@@ -493,6 +494,28 @@ static void check_obstacles(const struct delivery *delivery)
 	workspace_fini(&work);
 }
 
+static bool has_image(const struct known_revision *revision, int image)
+{
+	for (int i = 0; i < OBJECTS; i++)
+		if (catalog[i].kind == SIM_DEPLOYMENT && revision->objects[i].exists &&
+		    revision->objects[i].fields[0] == image)
+			return true;
+	return false;
+}
+
+static void check_images(const struct delivery *delivery)
+{
+	for (int image = 0; image <= IMAGE_CUTS_LINK; image++) {
+		if (!has_image(delivery->target, image) ||
+		    has_image(revision_named(delivery->before.revision), image))
+			continue;
+		if (!kubelets_hold(&delivery->site->twin, delivery->placement, image))
+			delivery_fail(delivery, "F11", "switches before the nodes have the images",
+				      "");
+		count_path(PATH_DOWNLOADED);
+	}
+}
+
 static void check_beginning(const struct delivery *delivery)
 {
 	const struct site_history *history = &histories[delivery->site->index];
@@ -507,6 +530,9 @@ static void check_beginning(const struct delivery *delivery)
 		check_stage(delivery);
 	if (delivery->controller->is_informed)
 		check_obstacles(delivery);
+	if (delivery->controller->is_informed &&
+	    world.model.placements[delivery->placement].has_images)
+		check_images(delivery);
 }
 
 /* --- the objects of a delivery ---------------------------------------------------------------- */
@@ -628,7 +654,10 @@ static void check_twin_write(const struct delivery *delivery, struct kv write, b
 	if (stored.mod_revision != json_integer_value(read))
 		delivery_fail(delivery, key_starts_with(key, RECEIPT_KEYS) ? "F5" : "F2",
 			      "overwrites a value that it has not read: ", name);
-	if (object_index(key) >= 0 && is_question)
+	/* A download records the creation of the namespace that its holders need. */
+	if (object_index(key) >= 0 && is_question &&
+	    !(delivery->after.images.download[0] && key_starts_with(key, "namespaces/") &&
+	      !stored.mod_revision))
 		delivery_fail(delivery, "F4", "does not record its write of ", name);
 	if (object_index(key) >= 0)
 		check_object(delivery, object_index(key), stored.value, write.value);

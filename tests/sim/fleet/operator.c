@@ -132,11 +132,12 @@ static json_t *make_spec(const struct placement_model *model)
 			json_object_set_new(last, "approval", json_string("Manual"));
 	}
 	json_array_append_new(stages, last);
-	return json_pack("{so so sb ss so}", "siteSelector", selector, "stages", stages, "paused",
-			 model->is_paused, "existing",
-			 model->replaces_existing ? "Replace" : "Block", "progressDeadline",
-			 model->is_invalid ? json_string("soon")
-					   : json_sprintf("%ds", DEADLINE_MS / 1000));
+	return json_pack(
+		"{so* so so sb ss so}", "images",
+		model->has_images ? json_pack("{ss}", "deadline", "1m") : NULL, "siteSelector",
+		selector, "stages", stages, "paused", model->is_paused, "existing",
+		model->replaces_existing ? "Replace" : "Block", "progressDeadline",
+		model->is_invalid ? json_string("soon") : json_sprintf("%ds", DEADLINE_MS / 1000));
 }
 
 void operator_write_placement(int placement, struct placement_model model)

@@ -103,6 +103,7 @@ static struct placement_model some_spec(void)
 	model.max_concurrent = one_in(3);
 	model.max_failed = one_in(4);
 	model.min_ready_percent = one_in(4) ? 100 : 50;
+	model.has_images = world.has_kubelets && !one_in(4);
 	return model;
 }
 

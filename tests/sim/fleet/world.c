@@ -5,6 +5,7 @@
 #include "tests/sim/fleet/controllers.h"
 #include "tests/sim/fleet/convergence.h"
 #include "tests/sim/fleet/invariants.h"
+#include "tests/sim/fleet/kubelets.h"
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/servers.h"
 #include "tests/sim/fleet/sites.h"
@@ -65,8 +66,10 @@ void world_tick(int64_t ms)
 	world.now_ms += ms;
 	servers_tick();
 	servers_sync();
-	EACH_SITE (site)
+	EACH_SITE (site) {
 		site_reconcile(site);
+		kubelets_run(site);
+	}
 	servers_sync();
 	EACH_SITE (site)
 		site_check_held_changes(site);
@@ -108,6 +111,7 @@ static void set_up(void)
 					 parse_rules("gates: {secrets: hold}")};
 
 	world.rules = parse_rules("profile: twin");
+	world.has_kubelets = world.plan->seed % 3 == 1;
 	world.site_count = 3 + below(SITES_MAX - 2);
 	world.txn_objects_max = one_in(3) ? 0 : (size_t)(2 + below(4));
 	for (int i = 0; i < world.site_count; i++) {

@@ -28,6 +28,7 @@
 	X(DELIVERY, "deliveries finished") \
 	X(CONTINUED, "deliveries continued in another transaction") \
 	X(EARLIER, "deliveries of a stage's last passed revision") \
+	X(DOWNLOADED, "new images that were held before their delivery") \
 	X(PRUNED, "objects pruned") \
 	X(RECREATED, "objects created again") \
 	X(REPLACED, "local changes saved and replaced") \
@@ -121,7 +122,7 @@ struct sim_site {
 enum selector { SELECT_ALL, SELECT_SHOPS, SELECT_NOTHING };
 
 struct placement_model {
-	bool exists, is_invalid, is_paused, replaces_existing;
+	bool exists, is_invalid, is_paused, replaces_existing, has_images;
 	bool has_stages; /* "canary" and "rest" */
 	bool soaks;	 /* the canary */
 	bool is_manual;	 /* the rest */
@@ -181,6 +182,7 @@ struct world {
 	size_t txn_objects_max;
 	bool has_faults; /* of requests to the hub */
 	bool is_hub_full;
+	bool has_kubelets;     /* Only then do Placements have spec.images. */
 	int64_t last_fault_ms; /* when a request last failed or was disturbed */
 	int uids;
 };
