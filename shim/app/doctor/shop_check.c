@@ -22,7 +22,7 @@
 #include <unistd.h>
 
 #define STORE_AGE_MAX_S 900
-#define STORE_AGE_IN_PAIR_S 120 /* only the store shows that the other machine has rotated the token */
+#define STORE_AGE_IN_PAIR_S 120 /* only the store shows a rotation on the other machine */
 #define STORE_AGE_AFTER_ERROR_S 40 /* less than GRACE_CHANGE_S, so that old facts raise no alarm */
 #define CERTIFICATES_AGE_MAX_S 300
 #define GRACE_WITHHELD_S 1200 /* two runs of kedge-renew-k3s.timer */

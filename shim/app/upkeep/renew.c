@@ -187,6 +187,7 @@ static int report(const char *outcome)
 /* systemctl returns when k3s reports that it is ready.  If it does not, the lock stays. */
 static int restart(struct restart_lock *lock)
 {
+	const int64_t started_s = written_s(K3S_RUNNING_INPUTS);
 	char problem[PROBLEM_BYTES];
 
 	if (!setup_write_file(RESTART_STAMP, BYTES_LITERAL(""), 0600))
@@ -194,7 +195,9 @@ static int restart(struct restart_lock *lock)
 	fputs("kedge: restarting k3s, so that it renews its certificates.\n", stderr);
 	if (systemctl_run("try-restart", "k3s.service", problem))
 		return report("k3s has restarted.");
-	unlink(RESTART_STAMP);
+	/* If the old process still runs, the attempt says nothing about the certificates. */
+	if (started_s && written_s(K3S_RUNNING_INPUTS) == started_s)
+		unlink(RESTART_STAMP);
 	*lock = (struct restart_lock){0};
 	return verb_cannot(problem, "restart k3s");
 }
