@@ -5,6 +5,8 @@
 # shellcheck source=tests/shop/pair.sh
 . "$here/pair.sh"
 
+# shellcheck disable=SC2034 # read when a machine is created
+PULL=0
 K3S_DIR=/var/lib/rancher/k3s
 K3S_DROP_INS=/etc/rancher/k3s/config.yaml.d
 KEDGE_DROP_IN=/etc/kedge/kedge.yaml.d/90-local.yaml
@@ -71,11 +73,11 @@ drop() { on "$1" nft -f - <<<"table inet fault { chain input { type filter hook 
 admit() { on first nft delete table inet fault && on second nft delete table inet fault; }
 
 latent_faults() {
-	local token=/var/lib/kedge-setup/k3s-token
+	local token=$K3S_DROP_INS/70-token.yaml # kedge would repair its own token file
 	await "two workloads are tied to the first machine" deploy_pinned || return
 	drop first 'ip protocol vrrp' && drop second 'ip protocol vrrp' && kube first cordon second &&
 		on first sh -c "mkdir -p ${KEDGE_DROP_IN%/*}; umask 027; echo 'log-level: warn' >$KEDGE_DROP_IN" &&
-		on second sh -c "cp $token /root/token && echo outdated >$token" || return
+		on second sh -c "echo outdated >/srv/token; echo 'token-file: /srv/token' >$token" || return
 	fires first KedgeVirtualIpBroken "another one"
 	fires first KedgeConfigurationInvalid $KEDGE_DROP_IN
 	fires second KedgeKubernetesCannotRestart token
@@ -83,36 +85,38 @@ latent_faults() {
 	fires "$(leader)" KedgeWorkloadCannotFailOver "default/till .*image"
 	fires "$(leader)" KedgeWorkloadCannotFailOver "default/stock .*volume"
 	verify "the hub's check fails" ends_with 1 KedgeVirtualIpBroken on hub kedge status --check
-	admit && kube first uncordon second && on first chmod 644 $KEDGE_DROP_IN && on second cp /root/token $token || return
+	admit && kube first uncordon second && on first chmod 644 $KEDGE_DROP_IN && on second cp $K3S_DIR/server/token /srv/token || return
 	clears "after the remedies, despite the notes"
-	tag_image second && kube first delete pod stock --wait=false
+	on second rm $token && tag_image second && kube first delete pod stock --wait=false
 }
 
-# flannel takes the first permanent address of the interface, and an address from DHCP is not permanent.
+# kedge prevents two of these faults, so the scenario turns the renewal off and announces the wrong tunnel itself.
 bad_start() {
 	local short=/etc/systemd/system/k3s.service.d/short.conf
 	local renew="rm $K3S_DIR/server/tls/client-scheduler.crt; systemctl daemon-reload; systemctl restart k3s"
 	on first systemctl stop keepalived && retry 60 shows "$VIRTUAL_IP" on second ip address &&
-		on second ip address change 10.0.0.2/24 dev eth0 valid_lft 86400 preferred_lft 86400 &&
+		on second systemctl mask --now kedge-renew-k3s.timer &&
 		printf '[Service]\nEnvironment=CATTLE_NEW_SIGNED_CERT_EXPIRATION_DAYS=5\n' | append second $short &&
 		drop first "ip saddr $VIRTUAL_IP tcp sport 6443" && on second sh -ec "$renew" || return
 	fires second KedgeControlPlaneCertificateExpires client-scheduler.crt
 	verify "that is critical" shows "CertificateExpires critical" reported
 	fires first KedgeFailoverBroken keepalived
+	kube second annotate node second --overwrite "flannel.alpha.coreos.com/public-ip=$VIRTUAL_IP"
 	fires second KedgeFailoverBroken tunnel
 	fires first KedgeKubernetesDown "fails at the virtual IP"
 	on first sh -ec 'nft delete table inet fault; systemctl enable --now keepalived' &&
-		on second sh -ec "rm $short; systemctl stop keepalived; systemctl daemon-reload; systemctl restart k3s" || return
+		on second sh -ec "rm $short; systemctl daemon-reload; systemctl restart k3s" || return
 	await "the tunnel ends at the machine's address" omits tunnel reported
-	on second sh -ec 'ip address change 10.0.0.2/24 dev eth0 valid_lft forever preferred_lft forever; systemctl start keepalived'
 	clears "after a restart of k3s"
 }
 
 # The runbook of KedgeKubernetesUsesOtherStore removes these files too.
 reset_k3s() { on second sh -ec "systemctl stop k3s; cd $K3S_DIR; rm -rf server/db server/tls server/cred server/token agent/*.crt"; }
+# Without /etc/kedge/k3s.yaml, k3s starts unguarded, as after the set-up of release 0.5.0.
 reinstallation() {
 	append first $K3S_DROP_INS/70-wrong.yaml <<<'kube-apiserver-arg+: [no-such-flag=true]' &&
-		on first systemctl --no-block restart k3s && reset_k3s && on second rm -r /etc/rancher/k3s && start_k3s second || return
+		on first systemctl --no-block restart k3s && reset_k3s && on second rm -r /etc/rancher/k3s /etc/kedge/k3s.yaml &&
+		start_k3s second || return
 	fires second KedgeKubernetesUsesOtherStore reinstallation
 	fires first KedgeKubernetesDown "keeps exiting"
 	fires first KedgeKubernetesDown "fails at the virtual IP"
