@@ -141,6 +141,9 @@ tests:
       - {series: 'kedge_fleet_placement_sites{job="kedge",placement="stuck",state="ready"}', values: '3x300'}
       - {series: 'kedge_fleet_placement_phase{job="kedge",placement="slow",phase="Progressing"}', values: '1x300'}
       - {series: 'kedge_fleet_placement_sites{job="kedge",placement="slow",state="ready"}', values: '9x5 0x40 1x45 2x45 3x45 4x45 5x45'}
+      - {series: 'kedge_fleet_placement_downloading_sites{job="kedge",placement="stuck"}', values: '0x300'}
+      - {series: 'kedge_fleet_placement_phase{job="kedge",placement="downloading",phase="Progressing"}', values: '1x300'}
+      - {series: 'kedge_fleet_placement_downloading_sites{job="kedge",placement="downloading"}', values: '1x300'}
       - {series: 'kedge_fleet_placement_phase{job="kedge",placement="soaking",phase="Soaking"}', values: '1x300'}
       - {series: 'kedge_fleet_placement_phase{job="kedge",placement="paused",phase="Paused"}', values: '1x300'}
       - {series: 'kedge_fleet_placement_phase{job="kedge",placement="waiting",phase="NeedsApproval"}', values: '1x300'}

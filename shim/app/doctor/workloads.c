@@ -4,6 +4,7 @@
 #include "shim/base/plural.h"
 #include "shim/base/problem_table.h"
 #include "shim/base/slice.h"
+#include "sync/fleet/image_groups.h"
 #include "sync/object/object_json.h"
 
 #include <ctype.h>
@@ -13,7 +14,13 @@
 #define LISTED_IMAGES_MAX 50 /* by default, a kubelet lists only this many of its largest images */
 #define NAME_BYTES 768
 
-enum workload_obstacle { WORKLOAD_MOVES, WORKLOAD_UNKNOWN, WORKLOAD_IMAGE, WORKLOAD_VOLUME };
+enum workload_obstacle {
+	WORKLOAD_MOVES,
+	WORKLOAD_UNKNOWN,
+	WORKLOAD_IMAGE,
+	WORKLOAD_PULLS,
+	WORKLOAD_VOLUME
+};
 
 struct workload {
 	const char *kind;
@@ -115,6 +122,8 @@ static enum workload_obstacle judge_pod(const struct workload_facts *facts, cons
 		    mounts(pod, object_json_at(volume, "spec.claimRef")))
 			return WORKLOAD_VOLUME;
 	}
+	if (image_pulled_always(json_object_get(pod, "spec")))
+		return WORKLOAD_PULLS;
 	return judge_images(facts, pod);
 }
 
@@ -203,10 +212,15 @@ void workloads_judge(const struct workload_facts *facts, struct findings *findin
 		else if (obstacle == WORKLOAD_VOLUME)
 			add_note(findings, label, ", because a local volume pins it to one machine",
 				 "use replicated storage, or run a replica on each machine");
+		else if (obstacle == WORKLOAD_PULLS)
+			add_note(findings, label,
+				 " without its registry, because its imagePullPolicy is Always",
+				 "set imagePullPolicy to IfNotPresent");
 		else
 			add_note(findings, label,
 				 " without its registry, because its image is only on one machine",
-				 "pull or import the image on the other machine");
+				 "set spec.images in its Placement, or import the image on the "
+				 "other machine");
 	}
 	if (unnamed)
 		add_note(findings, COUNTED(unnamed, "unlisted workload"), "",

@@ -114,7 +114,8 @@ static void describe_pair(struct setup *setup, struct managed_file *file)
 		  "Kubernetes replaces the Pods of a machine that has been silent for %d s, "
 		  "instead of about six minutes. A slow reboot therefore moves them too. Pods of "
 		  "StatefulSets wait for their machine, and Pods that exist already keep the long "
-		  "delay.",
+		  "delay. A moved Pod needs its image, so set spec.images in your Placements to "
+		  "keep every image on both machines.",
 		  GRACE_S + TOLERATION_S);
 }
 

@@ -222,6 +222,8 @@ static void workloads_that_cannot_move_are_named_unless_they_are_local(void **st
 		{WEB(IMAGE("host:5000/app")), "", ""},
 		{WEB(IMAGE("nginx:2")), "note ", "Deployment shop/web "},
 		{WEB("'initContainers': [{'image': 'own'}]"), "note ", "image"},
+		{WEB("'containers': [{'image': 'nginx', 'imagePullPolicy': 'Always'}]"), "note ",
+		 "Always"},
 		{DAEMON, "", ""},
 		{WEB(CLAIM("disk")), "note ", "volume"},
 		{WEB(CLAIM("nfs")), "", ""},
