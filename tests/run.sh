@@ -52,6 +52,7 @@ part pair_conditions tests/pair/conditions.sh
 part witness tests/pair/witness.py build/kedge
 part doctor tests/cli/doctor.sh
 part doctor_distributions tests/cli/distributions.sh
+part k3s_network tests/cli/k3s_network.sh
 part authentication tests/cli/authentication.sh
 part database_rollback tests/cli/set_back.sh
 part light_writes tests/cli/light_writes.sh

@@ -12,7 +12,8 @@ const struct command setup_commands[] = {
 		.summary = "Configure this machine as a hub, or as the datastore of k3s",
 		.details = "Run these commands as root, after you have installed the package. They "
 			   "write drop-in files, never overwrite a file that you wrote or edited, "
-			   "and restart the services whose settings have changed, except k3s. "
+			   "and restart the services whose settings have changed. They restart k3s "
+			   "only if it uses an address that the machine no longer has. "
 			   "After an error or an interruption, repeat the command.",
 	},
 	{
@@ -59,6 +60,10 @@ const struct command setup_commands[] = {
 			FLAG("--virtual-ip", "IP",
 			     "Form a pair whose Kubernetes API has this address. Choose a free "
 			     "IPv4 address in the network of both machines."),
+			FLAG("--vrrp-id", "NUMBER",
+			     "The VRRP ID of the virtual IP, from 1 to 255. Default: the last "
+			     "number of that address.",
+			     .kind = FLAG_NUMBER, .least = 1, .most = UINT8_MAX),
 			FLAG("--witness", "HOST:PORT|hub|none",
 			     "The witness of the pair. Default: the hub, if there is one."),
 			FLAG("--witness-token-file", "FILE",
@@ -137,6 +142,19 @@ const struct command setup_commands[] = {
 			   "the regular checks report the cause.",
 		.examples = "kedge k3s renew",
 		.run = k3s_renew_run,
+	},
+	{
+		.name = "k3s network",
+		.summary = "Let k3s work without a default route",
+		.details = "k3s.service runs this command before each start. It adds a route for "
+			   "the cluster IPs. If there is no default route, it also gives k3s an "
+			   "address and an interface, unless its settings have them.",
+		.examples = "kedge k3s network --repair",
+		.flags = FLAGS(SWITCH("--repair",
+				      "Instead, restart k3s if the machine's address has changed, "
+				      "or if the Pod tunnel ends at the virtual IP. "
+				      "kedge-check.timer does this.")),
+		.run = k3s_network_run,
 	},
 	{0},
 };

@@ -15,7 +15,6 @@
 
 #define ELECTION_S 3 /* keepalived needs about 2 s to choose a holder */
 #define HOLDER_TIMEOUT_S 6
-#define KEEPALIVED_CONF "/etc/keepalived/keepalived.conf"
 #define NOBODY 65534
 #define WORKLOADS_TIMEOUT_S 10
 #define WORKLOADS_AGE_MAX_S 300

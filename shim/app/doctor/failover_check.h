@@ -8,6 +8,7 @@
 #include "shim/app/doctor/kube_api.h"
 #include "shim/app/doctor/survey.h"
 
+#define KEEPALIVED_CONF "/etc/keepalived/keepalived.conf"
 /* keepalived checks the local API server with these files. */
 #define CURL "/usr/bin/curl"
 #define API_CHECK_FILE "/etc/keepalived/api.curl"

@@ -2,6 +2,8 @@
 #include "shim/app/doctor/k3s_node.h"
 
 #include "shim/app/machine/k3s.h"
+#include "shim/app/machine/k3s_address.h"
+#include "shim/app/machine/k3s_guard.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
@@ -61,6 +63,33 @@ bool is_foreign_address(const char *text)
 	return !found;
 }
 
+static const char *remedy_for(const char *setting)
+{
+	char source[HOST_VALUE_BYTES];
+
+	if (k3s_setting_source(setting, source) && !strcmp(source, K3S_CONFIG_DROP_IN))
+		return "check the cable and the DHCP server. If the network has changed for good, "
+		       "run `kedge setup k3s --virtual-ip IP` on each machine";
+	return "correct or remove that setting in the configuration of k3s";
+}
+
+static void check_interface(struct findings *findings)
+{
+	const struct k3s_address next = k3s_address_choose();
+	char interface[HOST_VALUE_BYTES], unit[HOST_FILE_BYTES];
+
+	if (k3s_uses_flannel() && k3s_setting("k3s", "flannel-iface", interface) &&
+	    !if_nametoindex(interface))
+		findings_say(findings, FINDING_WRONG, SUBJECT, remedy_for("flannel-iface"),
+			     "the flannel-iface of k3s is %s, which this machine does not have",
+			     interface);
+	/* Release 0.5.0 wrote that file without the command. */
+	if ((next.lacks_node_ip || next.lacks_interface) &&
+	    host_file_read(K3S_UNIT_DROP_IN, unit) && !strstr(unit, K3S_NETWORK_COMMAND))
+		findings_say(findings, FINDING_WRONG, SUBJECT, "repeat `kedge setup k3s`",
+			     "k3s would not start, because this machine has no default route");
+}
+
 static void check_settings(struct findings *findings)
 {
 	const char *setting = k3s_needs_cloud_provider();
@@ -69,8 +98,7 @@ static void check_settings(struct findings *findings)
 	if (k3s_setting("k3s", "node-ip", address)) {
 		address[strcspn(address, ",")] = 0;
 		if (is_foreign_address(address))
-			findings_say(findings, FINDING_WRONG, SUBJECT,
-				     "correct or remove node-ip in the configuration of k3s",
+			findings_say(findings, FINDING_WRONG, SUBJECT, remedy_for("node-ip"),
 				     "the node-ip of k3s is %s, which this machine does not have",
 				     address);
 	}
@@ -122,6 +150,7 @@ void k3s_node_check(struct findings *findings, const char *name, const struct cl
 	if (k3s_mentions("disable-agent"))
 		return;
 	check_settings(findings);
+	check_interface(findings);
 	if (is_foreign_address(facts->node_address))
 		report_old_address(findings, name, facts);
 	if (facts->has_wrong_password)

@@ -158,8 +158,9 @@ void kubernetes_judge(const struct kubernetes_facts *facts, struct findings *fin
 
 static void judge_standby(const struct virtual_ip_facts *facts, struct findings *findings)
 {
-	const char *cause = NULL, *remedy = "connect and configure that interface, then run "
-					    "`systemctl restart keepalived`";
+	const char *cause = NULL,
+		   *remedy = "check the cable and the DHCP server. If the network has changed for "
+			     "good, run `kedge setup k3s --virtual-ip IP` on each machine";
 
 	if (!is_set(facts->interface)) {
 		cause = "the configuration of keepalived lacks that address";
@@ -209,9 +210,9 @@ void virtual_ip_judge(const struct virtual_ip_facts *facts, struct findings *fin
 	else if (!facts->is_held_here && facts->is_held_elsewhere == EVIDENCE_NO)
 		findings_report(findings,
 				VERDICT(VIRTUAL_IP_BROKEN, VIRTUAL_IP, grace_s,
-					"run `systemctl restart keepalived` on both machines, and "
-					"make sure that no other device uses the virtual_router_id "
-					"of keepalived.conf"),
+					"run `systemctl restart keepalived` on both machines. If "
+					"another device uses their VRRP ID, run `kedge setup k3s "
+					"--vrrp-id NUMBER` on both"),
 				"no machine holds the virtual IP %s", facts->address);
 	else
 		findings_say(findings, FINDING_OK, VIRTUAL_IP, NULL, "%s holds %s",
@@ -267,9 +268,7 @@ void node_judge(const json_t *node, const char *virtual_ip, bool tunnel_is_forei
 		findings_report(
 			findings,
 			VERDICT(FAILOVER_BROKEN, "pod network", GRACE_CHANGE_S,
-				"run `systemctl stop keepalived` and `systemctl restart k3s`, and "
-				"start keepalived when this finding is gone. To prevent it, give "
-				"the machine a static address instead of DHCP"),
+				"repeat `kedge setup k3s`, and run `systemctl restart k3s`"),
 			"the Pod tunnel of this machine ends at the virtual IP %s, so Pod traffic "
 			"between the machines fails when that address moves",
 			virtual_ip);

@@ -181,7 +181,7 @@ static void merge_files(struct k3s_settings *settings, const char *root,
 			drop_in = NULL;
 		}
 		snprintf(path, sizeof(path), "%s%s.d/%s", root, settings->file, entries[i]->d_name);
-		if (order)
+		if (order && strcmp(entries[i]->d_name, basename(K3S_OFFLINE_DROP_IN)) != 0)
 			merge_file(settings, path);
 		free(entries[i]);
 	}

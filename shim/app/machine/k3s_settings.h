@@ -19,6 +19,10 @@
 #define K3S_CONFIG_FILE "/etc/rancher/k3s/config.yaml"
 /* `kedge setup k3s` writes this file. */
 #define K3S_CONFIG_DROP_IN K3S_CONFIG_FILE ".d/50-kedge.yaml"
+/* The copy of that file with which k3s was started.  systemd removes it when k3s stops. */
+#define K3S_RUNNING_COPY "/run/kedge-k3s/started.yaml"
+/* `kedge k3s network` writes this file for a single start of k3s, so it is never loaded. */
+#define K3S_OFFLINE_DROP_IN K3S_CONFIG_FILE ".d/40-kedge-network.yaml"
 
 struct k3s_settings {
 	json_t *values;		      /* {NAME: [{"value": TEXT, "source": FILE}...]} */

@@ -12,8 +12,6 @@
 #include <string.h>
 
 #define DROP_IN "/etc/rancher/k3s/config.yaml.d/50-kedge.yaml"
-/* The copy of DROP_IN with which k3s was started.  systemd removes it when k3s stops. */
-#define RUNNING_COPY "/run/kedge-k3s/started.yaml"
 #define POD_ACCESS_MANIFEST "/usr/share/kedge/pod-access.yaml"
 #define MIGRATE "Move the data to kedge first, as " SETUP_MANUAL "how-to/migrate.md describes"
 
@@ -71,7 +69,7 @@ bool k3s_lacks_elections(char problem[PROBLEM_BYTES])
 				 ? "To turn them on, run `kedge setup k3s --virtual-ip IP`"
 				 : "Remove leader-elect=false from the settings of k3s, and "
 				   "restart k3s";
-	else if (host_setting_find(RUNNING_COPY, "leader-elect", value))
+	else if (host_setting_find(K3S_RUNNING_COPY, "leader-elect", value))
 		remedy = "They are configured again, so run `systemctl restart k3s`";
 	if (remedy)
 		snprintf(problem, PROBLEM_BYTES,
@@ -84,8 +82,9 @@ bool k3s_lacks_elections(char problem[PROBLEM_BYTES])
 bool k3s_runs_with(const struct managed_files *files)
 {
 	char text[MANAGED_FILE_BYTES_MAX];
-	const char *line_end =
-		small_file_read(RUNNING_COPY, text, sizeof(text)) > 0 ? strchr(text, '\n') : NULL;
+	const char *line_end = small_file_read(K3S_RUNNING_COPY, text, sizeof(text)) > 0
+				       ? strchr(text, '\n')
+				       : NULL;
 
 	if (!user_path_exists(K3S_RUNNING_INPUTS))
 		return false;
@@ -167,7 +166,7 @@ static void describe_unit(struct managed_file *unit)
 		"ExecStartPost=-/usr/bin/timeout -k 5 60 /usr/bin/kedge k3s save\n"
 		"# The copy tells kedge with which settings k3s is running.\n"
 		"RuntimeDirectory=kedge-k3s\n"
-		"ExecStartPre=-/bin/cp " DROP_IN " " RUNNING_COPY "\n"
+		"ExecStartPre=-/bin/cp " DROP_IN " " K3S_RUNNING_COPY "\n"
 		"# k3s does not flush new key files, and a power cut could leave them empty.\n"
 		"ExecStartPost=-/bin/sync\n",
 		K3S_GUARD_REFUSES);
@@ -191,7 +190,7 @@ bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 		managed_file_print(file, K3S_KUBELET_ADDRESS_SETTING "\n");
 	if (plan->uses_token_file)
 		managed_file_print(file, "token-file: " K3S_TOKEN_FILE "\n");
-	if (!k3s_network_describe(setup, plan, file, unit))
+	if (!k3s_network_describe(plan, file, unit))
 		return false;
 	if (plan->options.virtual_ip)
 		describe_pair(setup, file);

@@ -77,6 +77,7 @@ static bool check_flags(const struct setup *setup, const struct machine_plan *pl
 		{"--peer-address", plan->is_member, "on a machine that belongs to a pair"},
 		{"--promote-from-hub", plan->options.virtual_ip,
 		 "to a pair, which needs --virtual-ip"},
+		{"--vrrp-id", plan->options.virtual_ip, "to a pair, which needs --virtual-ip"},
 		{"--address", plan->options.virtual_ip, "to a pair, which needs --virtual-ip"},
 		{"--replace-member", plan->is_member && !plan->setup_token,
 		 "on the remaining machine of a pair"},

@@ -142,9 +142,7 @@ bool pair_steps_plan(struct setup *setup, struct machine_plan *plan)
 	    !kedge_step_run(setup, &can_replace))
 		return false;
 	return (!plan->setup_token || check_joining(setup, plan)) &&
-	       virtual_ip_locate(plan->options.virtual_ip, &plan->ip) &&
-	       (plan->is_member || plan->setup_token || setup->is_dry_run ||
-		virtual_ip_check_unused(&plan->ip)) &&
+	       virtual_ip_locate(plan->options.virtual_ip, plan->options.vrrp_id, &plan->ip) &&
 	       choose_witness(setup, plan);
 }
 

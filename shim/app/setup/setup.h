@@ -33,6 +33,7 @@ struct setup {
 	bool has_systemd;		       /* false while an image is built in a chroot */
 	char site[ENROL_NAME_BYTES_MAX + 1];   /* "": the machine has not joined a hub */
 	char hub[ENROL_ADDRESS_BYTES_MAX + 1]; /* the first address of that hub */
+	bool restarts_k3s;
 	int lock_fd;
 	json_t *changed_units; /* Its keys are the units that a dry run would restart. */
 	json_t *lists[SETUP_LIST_COUNT];

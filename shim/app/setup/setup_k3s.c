@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* setup_k3s.c - `kedge setup k3s`: the order of its steps, and the connection to the hub. */
 #include "shim/app/setup/k3s_config.h"
+#include "shim/app/setup/k3s_network.h"
 #include "shim/app/setup/k3s_token.h"
 #include "shim/app/setup/nightly_snapshots.h"
 #include "shim/app/setup/pair_changes.h"
 #include "shim/app/setup/pair_steps.h"
 #include "shim/app/setup/programs.h"
 #include "shim/app/setup/result_check.h"
+#include "shim/app/setup/virtual_ip_check.h"
 #include "sync/object/object_json.h"
 
 #include <string.h>
@@ -97,7 +99,8 @@ static bool prepare(struct setup *setup, struct machine_plan *plan, struct manag
 	site_options_describe(setup, &plan->options, files);
 	nightly_snapshots_describe(setup, files);
 	return k3s_config_describe(setup, plan, files) && managed_files_check(files) &&
-	       result_check_kedge(setup, files) && result_check_k3s(setup, files);
+	       result_check_kedge(setup, files) && result_check_k3s(setup, files) &&
+	       virtual_ip_check_free(setup, plan);
 }
 
 static bool enable_checks(struct setup *setup)
@@ -122,7 +125,8 @@ static bool apply(struct setup *setup, const struct machine_plan *plan,
 	       result_note_stale_server(setup) && managed_files_write(setup, files) &&
 	       units_reload(setup) && pair_steps_create(setup, plan) &&
 	       unit_bring_up(setup, "kedge") && pair_changes_begin(setup, plan) &&
-	       await_hub(setup, plan) && pair_steps_finish(setup, plan) &&
+	       k3s_network_apply(setup) && await_hub(setup, plan) &&
+	       pair_steps_finish(setup, plan) &&
 	       (plan->options.virtual_ip ? unit_bring_up : unit_retire)(setup, "keepalived") &&
 	       nightly_snapshots_enable(setup) && enable_checks(setup) &&
 	       k3s_enable_renewal(setup) && pair_changes_finish(setup, plan);
@@ -131,7 +135,7 @@ static bool apply(struct setup *setup, const struct machine_plan *plan,
 static void say_next_steps(struct setup *setup, const struct machine_plan *plan,
 			   const struct managed_files *files)
 {
-	if (k3s_runs_with(files))
+	if (setup->restarts_k3s || k3s_runs_with(files))
 		return;
 	if (unit_is_active(setup, "k3s")) {
 		setup_say(setup, SETUP_NEXT_STEPS,

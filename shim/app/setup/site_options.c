@@ -13,16 +13,19 @@ static json_t *read_last_options(const struct setup *setup, bool is_member)
 {
 	char text[HOST_FILE_BYTES];
 	json_t *last = host_file_read(SITE_OPTIONS_FILE, text) ? json_loads(text, 0, NULL) : NULL;
-	json_t *virtual_ip = json_incref(json_object_get(last, "virtual-ip"));
+	json_t *kept = json_object(), *value;
+	const char *name;
 
-	if (invocation_has(setup->call, "--reset-options"))
-		json_object_clear(last);
-	json_object_del(last, "virtual-ip");
-	if (is_member)
-		json_object_set(last, "virtual-ip", virtual_ip);
-	json_decref(virtual_ip);
+	json_object_foreach(last, name, value)
+	{
+		const bool is_of_pair = !strcmp(name, "virtual-ip") || !strcmp(name, "vrrp-id");
+
+		if (is_of_pair ? is_member : !invocation_has(setup->call, "--reset-options"))
+			json_object_set(kept, name, value);
+	}
+	json_decref(last);
 	/* managed_files_check() reports a file that has been damaged. */
-	return last ? last : json_object();
+	return kept;
 }
 
 static void apply_flags(const struct invocation *call, json_t *json)
@@ -39,6 +42,9 @@ static void apply_flags(const struct invocation *call, json_t *json)
 					    text ? out_json_text(bytes_of_string(text))
 						 : json_true());
 	}
+	if (invocation_has(call, "--vrrp-id"))
+		json_object_set_new(json, "vrrp-id",
+				    json_integer(invocation_number(call, "--vrrp-id")));
 }
 
 /* The server's own parser judges the values, so that they cannot prevent its restart. */
@@ -82,12 +88,12 @@ bool site_options_load(const struct setup *setup, const json_t *of_token, bool i
 	if (of_token && !json_equal(of_token, options->json))
 		return setup_fail("the options differ from those of the other machine. The token "
 				  "contains the options, so pass only the token");
-	if (json_unpack_ex(options->json, &error, JSON_STRICT, "{s?s s?s s?s s?b s?b s?b s?b}",
+	if (json_unpack_ex(options->json, &error, JSON_STRICT, "{s?s s?s s?s s?b s?b s?b s?b s?i}",
 			   "virtual-ip", &options->virtual_ip, "pod-access", &options->pod_access,
 			   "pod-access-namespaces", &options->pod_access_namespaces, "flash",
 			   &options->flash, "metered", &options->metered, "approve-from-hub",
 			   &options->approve_from_hub, "promote-from-hub",
-			   &options->promote_from_hub))
+			   &options->promote_from_hub, "vrrp-id", &options->vrrp_id))
 		return setup_fail("the options in %s are not those of this release (%s). Upgrade "
 				  "kedge on this machine",
 				  of_token ? "the token" : SITE_OPTIONS_FILE, error.text);

@@ -19,6 +19,7 @@
 struct site_options {
 	json_t *json;
 	const char *virtual_ip; /* NULL: a single machine */
+	int vrrp_id;		/* 0: the default */
 	const char *pod_access; /* NULL: off */
 	const char *pod_access_namespaces;
 	int flash; /* The switches have the type that jansson fills in. */

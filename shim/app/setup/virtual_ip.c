@@ -2,7 +2,6 @@
 #include "shim/app/setup/virtual_ip.h"
 
 #include "shim/app/doctor/failover_check.h"
-#include "shim/app/doctor/k3s_node.h"
 #include "shim/app/machine/k3s.h"
 
 #include <arpa/inet.h>
@@ -11,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define API_PORT 6443
-#define ROUTER_ID_MAX 255U
+#define SCRIPT_FILE "/etc/keepalived/virtual-ip.sh"
+#define UNIT_DROP_IN "/etc/systemd/system/keepalived.service.d/50-kedge.conf"
 
 static uint32_t number_of(const struct sockaddr *address)
 {
@@ -46,7 +45,7 @@ static uint32_t find_network(const struct ifaddrs *entry, uint32_t wanted, struc
 	return best_mask;
 }
 
-bool virtual_ip_locate(const char *address, struct virtual_ip *ip)
+bool virtual_ip_locate(const char *address, int router_id, struct virtual_ip *ip)
 {
 	struct ifaddrs *entries;
 	struct in_addr parsed;
@@ -67,32 +66,54 @@ bool virtual_ip_locate(const char *address, struct virtual_ip *ip)
 			"Both machines need addresses of their own in its network",
 			address);
 	snprintf(ip->address, sizeof(ip->address), "%s", address);
-	/* Two pairs in one /24 network thus never share an ID, and 0 is not a valid one. */
-	ip->router_id = wanted & ROUTER_ID_MAX ? wanted & ROUTER_ID_MAX : ROUTER_ID_MAX;
+	ip->netmask = mask;
+	/* A peer with release 0.5.0 derives the same default.  0 is not a valid ID. */
+	ip->router_id = wanted & VRRP_ID_MAX ? wanted & VRRP_ID_MAX : VRRP_ID_MAX;
+	if (router_id)
+		ip->router_id = (unsigned)router_id;
 	if (access("/usr/sbin/keepalived", X_OK) || access(CURL, X_OK))
 		return setup_fail("a pair needs keepalived and curl for its virtual IP. Run "
 				  "`apt-get install keepalived curl`");
 	return true;
 }
 
-bool virtual_ip_check_unused(const struct virtual_ip *ip)
-{
-	struct sockaddr_in target = {.sin_family = AF_INET, .sin_port = htons(API_PORT)};
-	const struct timeval patience = {.tv_sec = 1};
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	bool answers;
+/* flannel ignores node-ip.  Since 0.28, it prefers a permanent address to one from DHCP, but skips
+ * a deprecated one.  keepalived can deprecate only IPv6 addresses, so this script does it.
+ *
+ * `ip address change` would create the address again if keepalived had just removed it.  The lock
+ * makes the call for that removal wait, so that it cleans up. */
+static const char script[] =
+	"# Usage: sh " SCRIPT_FILE " INTERFACE ADDRESS check|mark|release\n"
+	"case $3 in\n"
+	"check) # Succeeds while this machine is in the network of the virtual IP.\n"
+	"  ip route show table all dev \"$1\" scope link match \"$2\" | grep -qv ^default ;;\n"
+	"mark) # Keeps flannel from choosing the virtual IP.\n"
+	"  umask 077 && exec 9>/run/kedge-virtual-ip.lock && flock 9\n"
+	"  [ -z \"$(ip address show dev \"$1\" to \"$2\")\" ] ||\n"
+	"    ip address change \"$2/32\" dev \"$1\" preferred_lft 0 ;;\n"
+	"release) # Removes what a late call of mark has left.\n"
+	"  umask 077 && exec 9>/run/kedge-virtual-ip.lock && flock 9\n"
+	"  ip address flush to \"$2\" deprecated ;;\n"
+	"esac\n";
 
-	if (fd < 0)
-		return setup_fail("cannot create a socket: %s", strerror(errno));
-	inet_pton(AF_INET, ip->address, &target.sin_addr);
-	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
-	answers = is_foreign_address(ip->address) &&
-		  (!connect(fd, (const struct sockaddr *)&target, sizeof(target)) ||
-		   errno == ECONNREFUSED);
-	close(fd);
-	return !answers || setup_fail("the virtual IP %s is not a free address, because another "
-				      "device answers there",
-				      ip->address);
+static void describe_service(const struct virtual_ip *ip, struct managed_files *files)
+{
+	struct managed_file *helper = managed_files_add(files, SCRIPT_FILE, NULL);
+	struct managed_file *unit = managed_files_add(files, UNIT_DROP_IN, NULL);
+
+	if (!ip->address[0])
+		return;
+	managed_file_print(helper, "%s", script);
+	managed_file_print(
+		unit,
+		"[Unit]\n"
+		"StartLimitIntervalSec=0\n\n"
+		"[Service]\n"
+		"Restart=always\n"
+		"RestartSec=2s\n"
+		"# After a crash, both machines would otherwise have the virtual IP.\n"
+		"ExecStopPost=-/bin/sh -c 'ip address delete %s/32 dev %s 2>/dev/null'\n",
+		ip->address, ip->interface);
 }
 
 static void print_check(struct managed_file *file, const char *name, const char *arguments,
@@ -110,17 +131,57 @@ static void print_check(struct managed_file *file, const char *name, const char 
 			   name, arguments, weight);
 }
 
-/* docs/how-to/set-up-high-availability.md explains the checks.  The address is a /32, so that it
- * never becomes the source address of this machine's own connections. */
+/* The address is a /32, so that it never becomes the source of this machine's own connections.
+ * Without the check "network", any address on the interface would let keepalived hold it, even a
+ * link-local one after the DHCP lease has ended. */
+static void print_instance(struct managed_file *file, const struct virtual_ip *ip, bool has_disk)
+{
+	char call[128];
+
+	snprintf(call, sizeof(call), "/bin/sh " SCRIPT_FILE " %s %s", ip->interface, ip->address);
+	managed_file_print(file,
+			   "vrrp_script network {\n"
+			   "    script \"%s check\"\n"
+			   "    interval 2\n"
+			   "    timeout 30\n"
+			   "    fall 2\n"
+			   "}\n"
+			   "vrrp_instance api {\n"
+			   "    version 3\n"
+			   "    state BACKUP\n"
+			   "    interface %s\n"
+			   "    virtual_router_id %u\n"
+			   "    priority 100\n"
+			   "    advert_int %g\n"
+			   "    garp_master_refresh 1\n"
+			   "    virtual_ipaddress {\n"
+			   "        %s/32\n"
+			   "    }\n",
+			   call, ip->interface, ip->router_id, VRRP_INTERVAL_CS / 100.0,
+			   ip->address);
+	managed_file_print(file,
+			   "    notify_master \"%s mark\"\n"
+			   "    notify_backup \"%s release\"\n"
+			   "    notify_fault \"%s release\"\n"
+			   "    track_script {\n"
+			   "        network\n"
+			   "        api\n"
+			   "%s"
+			   "    }\n"
+			   "}\n",
+			   call, call, call, has_disk ? "        disk\n" : "");
+}
+
+/* docs/how-to/set-up-high-availability.md explains the checks "api" and "disk". */
 void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const char *k3s_data_dir,
 			 struct managed_files *files)
 {
 	struct managed_file *api = managed_files_add(files, API_CHECK_FILE, NULL);
-	struct managed_file *file =
-		managed_files_add(files, "/etc/keepalived/keepalived.conf", "keepalived");
+	struct managed_file *file = managed_files_add(files, KEEPALIVED_CONF, "keepalived");
 	const char *metrics = strstr(setup->config.listen_metrics_urls, "http://");
 	char port[HOST_VALUE_BYTES] = "6443", arguments[HOST_VALUE_BYTES];
 
+	describe_service(ip, files);
 	if (!ip->address[0])
 		return;
 	(void)k3s_setting("k3s", "https-listen-port", port);
@@ -132,6 +193,7 @@ void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const
 	managed_file_print(file, "global_defs {\n"
 				 "    script_user root\n"
 				 "    enable_script_security\n"
+				 "    dynamic_interfaces\n"
 				 "}\n");
 	print_check(file, "api", "-fsk -m 2 -K " API_CHECK_FILE, -50);
 	if (metrics) {
@@ -139,28 +201,10 @@ void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const
 			 (int)strcspn(metrics, ", "), metrics);
 		print_check(file, "disk", arguments, -25);
 	}
-	managed_file_print(file,
-			   "vrrp_instance api {\n"
-			   "    version 3\n"
-			   "    state BACKUP\n"
-			   "    interface %s\n"
-			   "    virtual_router_id %u\n"
-			   "    priority 100\n"
-			   "    advert_int 0.5\n"
-			   "    garp_master_refresh 1\n"
-			   "    virtual_ipaddress {\n"
-			   "        %s/32\n"
-			   "    }\n"
-			   "    track_script {\n"
-			   "        api\n"
-			   "%s"
-			   "    }\n"
-			   "}\n",
-			   ip->interface, ip->router_id, ip->address,
-			   metrics ? "        disk\n" : "");
+	print_instance(file, ip, metrics);
 	setup_say(setup, SETUP_CHOICES,
 		  "The Kubernetes API is at https://%s:%s. keepalived moves that address on %s "
-		  "with the VRRP router ID %u, which nothing else in the network may use. This "
-		  "machine's own address, %s, must be static.",
+		  "with the VRRP ID %u. This machine's own address, %s, must be static or reserved "
+		  "in the DHCP server.",
 		  ip->address, port, ip->interface, ip->router_id, ip->own_address);
 }

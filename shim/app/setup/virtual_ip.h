@@ -10,17 +10,20 @@
 #include <net/if.h>
 #include <netinet/in.h>
 
+#define VRRP_ID_MAX 255U
+#define VRRP_INTERVAL_CS 50
+
 struct virtual_ip {
 	char address[INET_ADDRSTRLEN];	   /* "": there is none */
 	char own_address[INET_ADDRSTRLEN]; /* of this machine, in the same network */
 	char interface[IF_NAMESIZE];
+	uint32_t netmask; /* in host byte order */
 	unsigned router_id;
 };
 
-/* Finds the interface whose network contains the address, and checks for keepalived and curl. */
-bool virtual_ip_locate(const char *address, struct virtual_ip *ip);
-/* Fails if another device answers at the address.  A firewall can hide such a device. */
-bool virtual_ip_check_unused(const struct virtual_ip *ip);
+/* Finds the interface whose network contains the address, and checks for keepalived and curl.
+ * A `router_id` of 0 selects the default. */
+bool virtual_ip_locate(const char *address, int router_id, struct virtual_ip *ip);
 /* Adds the files of keepalived, which are empty without an address. */
 void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const char *k3s_data_dir,
 			 struct managed_files *files);

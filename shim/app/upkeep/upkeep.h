@@ -10,6 +10,7 @@
 #include "shim/app/machine/k3s_guard.h"
 
 int k3s_prepare_run(const struct invocation *call);
+int k3s_network_run(const struct invocation *call);
 int k3s_save_run(const struct invocation *call);
 int k3s_renew_run(const struct invocation *call);
 
