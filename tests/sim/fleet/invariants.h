@@ -14,6 +14,7 @@
  * F9  The result does not depend on which revisions a site missed: an object is updated in place,
  *     unless its selector changes.
  * F10 A Deployment is deleted or created again only after an approval that covered it.
+ * F11 With spec.images, a site gets a new image only if a holder runs it on each ready node.
  * local    A local change stays, or is saved.
  * blocked  An existing object or an old Kubernetes version leaves the site unchanged, and
  *          an invalid Placement is reported.
