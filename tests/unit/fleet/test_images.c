@@ -279,6 +279,11 @@ static void the_previous_good_images_stay_for_a_rollback(void **state)
 	nodes = ""; /* No new holder would start. */
 	release("app:3", "");
 	assert_true(runs("app:3"));
+	hub_put(FLEET_OBJECTS WEB, NO_OBJECT);
+	pass(SETTLE_S);
+	assert_true(approve());
+	pass(SETTLE_S);
+	assert_int_equal(holders(""), 0);
 }
 
 static void a_dead_node_is_named_and_does_not_block(void **state)
@@ -454,6 +459,8 @@ static void a_hook_waits_for_its_image_and_displaces_none(void **state)
 	release("app:3", "");
 	put_hook("app:2");
 	pass(2 * SETTLE_S);
+	put_setting(FLEET_OBJECTS, "a", "2"); /* The next revision finds the holder in place. */
+	pass(SETTLE_S);
 	assert_false(hub_get(BERLIN "jobs/shop/hook").size);
 	missing = "nothing";
 	pass(2 * SETTLE_S);
