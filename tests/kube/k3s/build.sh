@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# Builds the k3s server from its Go module, once per version, into the cache, and prints the directory.
+# Builds k3s and CoreDNS from their Go modules, once per version of program/, into the cache, and prints the directory.
 # Exit status 77 means "skipped".
 #
 # program/go.mod repeats the replace block of k3s, because Go ignores the replace block of a dependency.
-# For another version, copy that block again, require the version, and run "go list -mod=mod -deps ." there.
+# For another version, copy that block again, require the version, and run
+# "go list -mod=mod -tags no_cri_dockerd -deps ./..." there.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
@@ -27,6 +28,9 @@ version_flags() {
 	printf '%s\n' "$flags"
 }
 
+# No inlining, no debug information and less garbage collection shorten the build.
+compile() { GOGC=300 go build -tags "$tags" -gcflags 'all=-l -dwarf=false' "$@"; }
+
 build_k3s() {
 	local bin=$1 source
 	need_go
@@ -37,16 +41,17 @@ build_k3s() {
 	export CGO_ENABLED=1 CGO_CFLAGS="-O0 -DSQLITE_ENABLE_DBSTAT_VTAB=1 -DSQLITE_USE_ALLOCA=1"
 	cd "$here/program"
 	say "fetching k3s $module_version"
-	go_fetch -tags "$tags" .
+	go_fetch -tags "$tags" ./...
 	# A release embeds these manifests. The module does not, so the test puts them into server/manifests.
 	source=$(go list -m -f '{{.Dir}}' "$module")
 	install -D -m 644 -t "$bin/manifests" "$source"/manifests/{ccm,rolebindings}.yaml
 	say "building k3s $module_version (10 to 20 minutes)"
-	# No inlining, no debug information and less garbage collection shorten the build.
-	GOGC=300 go build -tags "$tags" -gcflags 'all=-l -dwarf=false' -ldflags "$(version_flags)" -o "$bin/k3s.new" .
+	compile -ldflags "$(version_flags)" -o "$bin/k3s.new" .
+	# CoreDNS runs in an image without libraries.
+	compile -ldflags '-s -w -linkmode external -extldflags -static' -o "$bin/coredns" ./coredns
 	mv "$bin/k3s.new" "$bin/k3s"
 }
 
-bin=$(cache_root)/k3s-$module_version
+bin=$(cache_root)/k3s-$module_version-$(cat "$here"/program/{go.mod,main.go,coredns/main.go} | sha256sum | cut -c1-8)
 [ -s "$bin/k3s" ] || (build_k3s "$bin")
 printf '%s\n' "$bin"
