@@ -43,25 +43,29 @@ def recovers(host, remedy):
     check(f"no finding is left after `{remedy}`", not found, found)
 
 
-def timer_level(host):
+def levels(host, subject="checks"):
     findings = json.loads(host.attempt("kedge doctor --output json")[1])["findings"]
-    return [found["level"] for found in findings if found.get("subject") == "checks"]
+    return [found["level"] for found in findings if found.get("subject") == subject]
 
 
 def set_up(host):
     found = lasting(host)
     check("a server without Kubernetes has no problem", not found, found)
-    check("it needs no timer", timer_level(host) == [])
+    check("it needs no timer", levels(host) == [])
     host.sh("rm /etc/systemd/system/k3s.service")
     host.setup("k3s")
-    check("the set-up enables the timer", timer_level(host) == ["ok"])
-    host.sh("systemctl disable --now kedge-check.timer")
-    check("the doctor names a missing timer", timer_level(host) == ["warning"])
+    check("the set-up enables the timer", levels(host) == ["ok"])
+    check("a fresh set-up lacks nothing", levels(host, "set-up") == [])
+    unit = "/etc/systemd/system/k3s.service.d/50-kedge.conf"
+    host.sh(f"sed -i.whole '/kedge k3s/d' {unit}; systemctl disable --now kedge-check.timer kedge-renew-k3s.timer")
+    check("the doctor names what an older set-up lacks", levels(host, "set-up") == ["warning"] * 3)
+    host.sh(f"mv {unit}.whole {unit}")
+    check("the doctor names a missing timer", levels(host) == ["warning"])
     host.sh("rm /etc/systemd/system/kedge-check.timer")
     check("the set-up names a timer that is not installed", "not installed" in str(host.setup("k3s")))
     host.sh("systemctl mask kedge-check.timer")
     host.setup("k3s")
-    check("a masked timer stays off", timer_level(host) == ["note"])
+    check("a masked timer stays off", levels(host) == ["note"])
     found = lasting(host)
     check("a machine that waits for k3s has no problem", not found, found)
     check("only root and kedge read the record", host.sh(f"stat -c '%U %G %a' {RECORD}") == "root kedge 640\n")

@@ -5,6 +5,7 @@
 #include "shim/app/doctor/failover_check.h"
 #include "shim/app/doctor/k3s_node.h"
 #include "shim/app/doctor/service_check.h"
+#include "shim/app/doctor/setup_check.h"
 #include "shim/app/doctor/shop_judge.h"
 #include "shim/app/doctor/verdict.h"
 #include "shim/app/machine/k3s_guard.h"
@@ -281,6 +282,7 @@ void shop_check(struct machine_survey *survey)
 	signal(SIGPIPE, SIG_IGN);
 	survey->status = survey_ask_server(survey);
 	service_check(survey);
+	setup_check(survey);
 	shop.has_k3s = k3s_find(&shop.k3s);
 	if (!shop.has_k3s)
 		shop.k3s = k3s_server_of("k3s");

@@ -2,6 +2,7 @@
 #include "shim/app/setup/virtual_ip.h"
 
 #include "shim/app/doctor/failover_check.h"
+#include "shim/app/doctor/setup_check.h"
 #include "shim/app/machine/k3s.h"
 
 #include <arpa/inet.h>
@@ -11,7 +12,6 @@
 #include <unistd.h>
 
 #define SCRIPT_FILE "/etc/keepalived/virtual-ip.sh"
-#define UNIT_DROP_IN "/etc/systemd/system/keepalived.service.d/50-kedge.conf"
 
 static uint32_t number_of(const struct sockaddr *address)
 {
@@ -99,7 +99,7 @@ static const char script[] =
 static void describe_service(const struct virtual_ip *ip, struct managed_files *files)
 {
 	struct managed_file *helper = managed_files_add(files, SCRIPT_FILE, NULL);
-	struct managed_file *unit = managed_files_add(files, UNIT_DROP_IN, NULL);
+	struct managed_file *unit = managed_files_add(files, KEEPALIVED_UNIT_DROP_IN, NULL);
 
 	if (!ip->address[0])
 		return;

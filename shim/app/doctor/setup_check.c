@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/doctor/setup_check.h"
+
+#include "shim/app/machine/k3s_address.h"
+#include "shim/app/machine/k3s_guard.h"
+#include "shim/app/machine/systemctl.h"
+#include "shim/base/user_path.h"
+#include "sync/object/object_json.h"
+
+#include <string.h>
+
+static void report_gap(const struct machine_survey *survey, const char *text)
+{
+	findings_say(survey->findings, FINDING_WARNING, "set-up",
+		     "repeat `kedge setup k3s`, which keeps your options", "%s", text);
+}
+
+/* A mask is the documented way to turn the timer off. */
+static bool lacks_renewal(const struct machine_survey *survey)
+{
+	const json_t *timer = json_object_get(survey->units, K3S_RENEW_TIMER);
+	const enum unit_state state = systemctl_state(timer);
+
+	return state != UNIT_UNKNOWN && !object_json_is(timer, "LoadState", "masked") &&
+	       (state != UNIT_RUNNING || systemctl_is_disabled(timer));
+}
+
+/* The regular checks leave these findings out, so that an upgrade raises no alert. */
+void setup_check(const struct machine_survey *survey)
+{
+	char unit[HOST_FILE_BYTES], address[HOST_VALUE_BYTES];
+
+	if (survey->memory || !survey->is_set_up || !host_file_read(K3S_UNIT_DROP_IN, unit))
+		return;
+	if (!strstr(unit, K3S_GUARD_COMMAND))
+		report_gap(survey, "a reinstalled k3s would start an empty cluster, and a rotated "
+				   "token could keep k3s from starting");
+	if (!strstr(unit, K3S_NETWORK_COMMAND))
+		report_gap(survey, "k3s is not prepared to start without a default route");
+	if (lacks_renewal(survey))
+		report_gap(survey, K3S_RENEW_TIMER " is off, so nothing restarts k3s before its "
+						   "certificates expire");
+	if (host_setting_find(SITE_OPTIONS_FILE, "virtual-ip", address) &&
+	    !user_path_exists(KEEPALIVED_UNIT_DROP_IN))
+		report_gap(survey,
+			   "keepalived would not return after a crash, and with DHCP, the Pod "
+			   "network could bind to the virtual IP");
+}
