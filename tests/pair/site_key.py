@@ -206,7 +206,7 @@ def wrong_member_leaves(site):
 
 
 def hubs_on_etcd(site):
-    """The former member is connected to one hub, and the shop changes its key at the other."""
+    """The former member is connected to one hub, and the shop changes its key at the other. Then etcd is restored."""
     etcd = Etcd(site, "etcd")
     etcd.start()
     flags = ["--sync-etcd", "http://" + etcd.address]
@@ -219,9 +219,18 @@ def hubs_on_etcd(site):
     identity(old).write_text(identity(old).read_text().replace(first.sync_address, address))
     promote(old)
     syncs(old, second, etcd)
+    etcd.stop()
+    backup = etcd.image()
+    etcd.start()
     a.must("resume")
     has_new_key(a, second, old, store=etcd)
     reports(old, REFUSED)
+    etcd.stop()
+    etcd.restore(backup)
+    etcd.start()
+    reports(first, "KedgeHubEtcdRestored")
+    syncs(a, first, etcd)
+    has_new_key(a, second, old, store=etcd)
 
 
 def restart(server, program):
@@ -238,6 +247,7 @@ def old_hub(site):
     replace(a)
     reports(a, OLD_KEY_VALID)
     reports(hub, OLD_KEY_VALID)
+    eventually("the old key is still renewed", lambda: "certificate was renewed" in a.log.read_text())
     syncs(a, hub)
     restart(hub, KEDGE)
     has_new_key(a, hub, old)

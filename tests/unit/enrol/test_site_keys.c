@@ -191,6 +191,24 @@ static void a_corrupt_file_is_noticed_and_does_not_prevent_renewal(void **state)
 	renew(1);
 }
 
+static enum err fail_to_read(void *context, struct buffer *text, int64_t *ret_revision,
+			     char problem[ENROL_PROBLEM_BYTES])
+{
+	(void)context, (void)text, (void)ret_revision;
+	return problem_say(problem, ERR_TIMEOUT, "etcd does not answer");
+}
+
+static void a_hub_without_its_etcd_renews_but_changes_no_key(void **state)
+{
+	static const struct enrol_place place = {.read = fail_to_read};
+
+	(void)state;
+	add_key();
+	assert_int_equal(enrol_hub_keep_in(rig.hub, &place, rig.problem), ERR_OK);
+	assert_int_equal(ask(1), ERR_TIMEOUT);
+	renew(0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -203,6 +221,7 @@ int main(void)
 		TEST(a_removed_site_gets_no_new_key_but_keeps_its_vote),
 		TEST(a_hub_restored_to_an_earlier_join_still_votes),
 		TEST(a_corrupt_file_is_noticed_and_does_not_prevent_renewal),
+		TEST(a_hub_without_its_etcd_renews_but_changes_no_key),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
