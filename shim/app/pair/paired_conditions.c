@@ -7,6 +7,7 @@
 
 #include "shim/app/pair/disk_condition.h"
 #include "shim/app/pair/repair_conditions.h"
+#include "shim/app/pair/setting_conditions.h"
 
 #define NOT_SERVING "This member is not serving: "
 #define REPLACE_IT \
@@ -314,7 +315,7 @@ static void add_unrecognized(const struct condition_listing *list)
 		    status->stream.head, status->facts.epoch);
 }
 
-/* --- the witness and the settings ------------------------------------------------------------- */
+/* --- the witness ------------------------------------------------------------------------------ */
 
 static void add_witness(const struct condition_listing *list)
 {
@@ -336,27 +337,6 @@ static void add_witness(const struct condition_listing *list)
 		    "The witness would refuse a failover: it knows epoch %" PRIu64
 		    ", and the pair is at epoch %" PRIu64 ".",
 		    status->witness_epoch, status->facts.epoch);
-}
-
-static void add_mismatches(const struct condition_listing *list)
-{
-	if (list->view->lacks_address)
-		add(list, CONDITION_ADDRESS_MISSING,
-		    "If the network has changed, run `kedge setup k3s --virtual-ip IP` on each"
-		    " machine. If kedge has not set up k3s, run `kedge pair set --address IP:PORT"
-		    " --peer-address IP:PORT`. Otherwise, check the cable and the DHCP server.",
-		    "The pair expects this member at %s, but the machine lacks that address.",
-		    list->status->addresses[0]);
-	for (size_t i = 0; i < list->view->mismatch_count; i++) {
-		const struct setting_mismatch *setting = &list->view->mismatches[i];
-
-		add(list, CONDITION_SETTING_MISMATCH,
-		    "Configure the same value on both members. Then run `systemctl restart kedge`"
-		    " on the member that you changed.",
-		    "The setting `%s` is \"%s\" on this member and \"%s\" on the other, so behavior"
-		    " changes at a failover.",
-		    setting->name, setting->here, setting->there);
-	}
 }
 
 /* --- incidents and kept files ----------------------------------------------------------------- */
@@ -477,7 +457,7 @@ void pair_conditions(const struct pair_view *view, pair_condition_fn *fn, void *
 		    "Follow the advice in this message. `journalctl -u kedge` has the details.",
 		    "The pair has a fault: %s.", status->problem);
 	add_witness(&list);
-	add_mismatches(&list);
+	pair_setting_conditions(view, fn, context);
 	add_incidents(&list);
 	add_kept_files(&list);
 }
