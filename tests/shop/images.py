@@ -13,6 +13,7 @@ import urllib.request
 from pathlib import Path
 
 OCI = "application/vnd.oci.image"
+MANIFEST = f"{OCI}.manifest.v1+json"
 SERVE = "hostname >/tmp/index.html && exec httpd -f -p 80 -h /tmp"
 Files = dict[str, bytes | str | None]  # the content of a file, the target of a link, or None for a directory
 
@@ -33,7 +34,7 @@ def tar(files: Files) -> bytes:
     return output.getvalue()
 
 
-def contents(work: Path, kind: str) -> tuple[Files, dict]:
+def contents(work: Path, kind: str) -> tuple[Files, dict[str, list[str]]]:
     busybox = work / "base/bin/busybox"
     init = {"bin": None, "bin/catatonit": (work / "base/usr/bin/catatonit").read_bytes()}
     if kind == "pause":
@@ -72,16 +73,16 @@ def push(registry: str, login: str, name: str, config: bytes, layer: bytes) -> N
     def send(method: str, url: str, body: bytes, media_type: str = "application/octet-stream") -> str:
         headers = {"Content-Type": media_type, "Authorization": "Basic " + base64.b64encode(login.encode()).decode()}
         with opener.open(urllib.request.Request(url, body, headers, method=method), timeout=120) as response:
-            return response.headers["Location"]
+            return str(response.headers["Location"])
 
-    def upload(blob: bytes, media_type: str) -> dict:
+    def upload(blob: bytes, media_type: str) -> dict[str, object]:
         location = send("POST", f"{registry}/v2/{repository}/blobs/uploads/", b"")
         send("PUT", f"{location}&digest={digest(blob)}", blob)
         return {"mediaType": media_type, "digest": digest(blob), "size": len(blob)}
 
-    manifest = {"schemaVersion": 2, "mediaType": f"{OCI}.manifest.v1+json",
+    manifest = {"schemaVersion": 2, "mediaType": MANIFEST,
                 "config": upload(config, f"{OCI}.config.v1+json"), "layers": [upload(layer, f"{OCI}.layer.v1.tar")]}
-    send("PUT", f"{registry}/v2/{repository}/manifests/{tag}", json.dumps(manifest).encode(), manifest["mediaType"])
+    send("PUT", f"{registry}/v2/{repository}/manifests/{tag}", json.dumps(manifest).encode(), MANIFEST)
 
 
 def save(images: dict[str, tuple[bytes, bytes]]) -> bytes:

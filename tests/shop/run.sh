@@ -6,6 +6,7 @@ set -u
 umask 022
 # shellcheck source=tests/shop/lib.sh
 . "$(dirname "$0")/lib.sh"
+: "${DHCP:=1}" "${FIREWALL:=1}" "${PULL:=1}"
 
 check_host() {
 	local group

@@ -47,6 +47,7 @@ hub() {
 	sleep 45 # longer than k3s runs without its leader leases
 	verify "k3s did not restart" prints "$k3s" k3s_invocations
 	for name in first second; do verify "$name has all acknowledged writes" has_all_writes $name; done
+	await "the application answers at the virtual IP" serves "$VIRTUAL_IP:30080"
 }
 
 single_machine && second_machine && hub

@@ -15,6 +15,7 @@ hub_has() { shows "^$1 .* $3" on hub kedge get "$2" --all-namespaces; }         
 verify "the hub starts" start_hub || return
 verify "the package is installed in the image" machine image 10.0.0.20 || return
 verify "kedge is set up without a hub" on image kedge setup k3s || return
+verify "the air-gap archive is added" add_airgap_archive image || return
 verify "k3s is installed, but not started" on image INSTALL_K3S_SKIP_START=true install-k3s || return
 verify "the image gets a batch token" save_token || return
 verify "the unit is enabled" on image systemctl enable kedge-join

@@ -7,7 +7,7 @@
 FAULT_S=200
 BLOCK=(INPUT -i eth0 -p tcp --dport 6443 -j DROP)
 
-is_quiet() { prints works shop_state && prints connected hub_view; }
+is_quiet() { prints works shop_state && prints connected hub_view && serves "$VIRTUAL_IP:30080"; }
 on_both() { on first "$@" && on second "$@"; }
 
 await "the shop works" is_quiet || return

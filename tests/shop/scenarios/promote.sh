@@ -41,3 +41,4 @@ await "the application answers at the virtual IP" serves "$VIRTUAL_IP:30100"
 verify "the first machine returns after all" boot a || return
 await "the pair is in sync again" pair_in_sync a || return
 await "no write is lost" has_both_marks a
+await "the application still answers" serves "$VIRTUAL_IP:30100"

@@ -65,3 +65,4 @@ resume_delivery 2 3 || return
 # Without a witness, the second member could not continue.
 verify "the first machine fails" cut_power first || return
 await "the new hub votes for the second" shows '^role: +leader .degraded' on second kedge pair status
+await "the application answers without the first machine" serves "$VIRTUAL_IP:30080"
