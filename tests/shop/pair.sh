@@ -10,10 +10,29 @@ both_in_sync() { pair_in_sync first && pair_in_sync second; }
 k3s_invocations() { invocation first k3s && invocation second k3s; }
 site_in_sync() { hub_in_sync "$(leader)"; }
 
+# pair_with_witness [ARGUMENT...] : the machines "witness", "first" and "second", set up with these arguments and k3s.
+pair_with_witness() {
+	machine witness 10.0.0.9 && machine first 10.0.0.1 && machine second 10.0.0.2 &&
+		on witness sh -ec 'systemctl disable --now kedge.socket kedge.service; systemctl enable --now kedge-witness' &&
+		retry 60 on witness curl --fail http://127.0.0.1:2394/health || return
+	on witness cat /var/lib/kedge-witness/token | append first /root/witness-token
+	on first kedge setup k3s "$@" --virtual-ip "$VIRTUAL_IP" --witness 10.0.0.9:2393 --witness-token-file witness-token \
+		--output json | jq -ern input.token >"$work/token" && on second kedge setup k3s - <"$work/token" &&
+		start_k3s first && retry 300 shows true kube first --namespace kube-system get pods --output 'jsonpath={..ready}' &&
+		start_k3s second && retry 300 node_ready second
+}
+
 # api ADDRESS PATH [CURL-OPTION...] : a request from the router to a Kubernetes API server. Call start_client first.
 api() {
 	router curl --fail --silent --show-error --noproxy '*' --max-time 20 --cacert "$work/server-ca.crt" \
 		--cert "$work/client-admin.crt" --key "$work/client-admin.key" "https://$1:6443$2" "${@:3}"
+}
+
+has_virtual_ip() { shows "$VIRTUAL_IP" on "$1" ip address show to "$VIRTUAL_IP"; }
+nodes_untainted() { api "$VIRTUAL_IP" /api/v1/nodes | holds 'all(.items[]; .spec.taints == null)'; }
+lease_holders() {
+	api "$VIRTUAL_IP" /apis/coordination.k8s.io/v1/namespaces/kube-system/leases |
+		jq -ern '[input.items[].spec.holderIdentity | select(startswith("apiserver") | not) | split("_")[0]] | unique[]'
 }
 
 # write_once ADDRESS : creates a ConfigMap, and records its name if the API server acknowledges it.

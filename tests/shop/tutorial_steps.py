@@ -10,7 +10,7 @@ import textwrap
 from pathlib import Path
 
 MACHINES = {"the hub": ["hub"], "the first machine": ["first"], "the second machine": ["second"],
-            "both shop machines": ["first", "second"]}
+            "both shop machines": ["first", "second"], "the worker": ["worker"]}
 STEP = re.compile(r"^(\d+)\. On ([^,]+),.*\n((?: .*\n|\n)*)", re.MULTILINE)
 BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 

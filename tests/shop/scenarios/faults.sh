@@ -9,19 +9,13 @@ APPLICATION=$VIRTUAL_IP:30080
 # Longer than a silent node keeps its Pods, and than k3s runs without its leader leases.
 OBSERVE_S=45
 
-pods() { api "$VIRTUAL_IP" /api/v1/namespaces/shop/pods | jq -ern "input.items[] | $1"; } # FILTER
+pods() { api "$VIRTUAL_IP" '/api/v1/namespaces/shop/pods?labelSelector=app=web' | jq -ern "input.items[] | $1"; } # FILTER
 pod_states() { pods '[.metadata.name, .metadata.deletionTimestamp, .status.containerStatuses[].restartCount] | @tsv'; }
 pod_nodes() { pods 'select(.status.containerStatuses[0].ready) | .spec.nodeName' | sort | xargs; }
 scale() { fleet --namespace shop scale deployment/web --replicas "$1"; }
-has_virtual_ip() { shows "$VIRTUAL_IP" on "$1" ip address show to "$VIRTUAL_IP"; }
-nodes_untainted() { api "$VIRTUAL_IP" /api/v1/nodes | holds 'all(.items[]; .spec.taints == null)'; }
 is_whole() {
 	both_in_sync && on first systemctl is-active k3s && on second systemctl is-active k3s && write_once 10.0.0.1 &&
 		write_once 10.0.0.2 && nodes_untainted && serves 10.0.0.1:30080 && serves 10.0.0.2:30080
-}
-lease_holders() {
-	api "$VIRTUAL_IP" /apis/coordination.k8s.io/v1/namespaces/kube-system/leases |
-		jq -ern '[input.items[].spec.holderIdentity | select(startswith("apiserver") | not) | split("_")[0]] | unique[]'
 }
 
 # --- faults that must not disturb Kubernetes ---
@@ -104,11 +98,11 @@ lose_machine() {
 lose_both() {
 	local name
 	verify "both machines lose their power" cut_power first second || return
-	verify "the uplink is down too" cable hub down
+	verify "the uplink is down too" uplink no-route
 	for name in second first; do verify "$name boots" boot $name || return; done
 	await "the shop recovers without the hub" is_whole || return
 	for name in first second; do verify "$name has all acknowledged writes" has_all_writes $name; done
-	verify "the uplink returns" cable hub up
+	verify "the uplink returns" uplink up
 	await "the site is in sync again" site_in_sync
 	for name in hub first second; do await "kedge on $name is healthy" on $name kedge status --check; done
 }
