@@ -12,11 +12,9 @@
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
 #include "shim/base/small_file.h"
-#include "shim/net/host_port.h"
 #include "shim/pair/forward/forward.h"
 #include "shim/pair/forward/pair_member.h"
 #include "shim/pair/pair.h"
-#include "shim/pair/promotion/presence.h"
 #include "shim/pair/repair/offline.h"
 
 #include <errno.h>
@@ -305,13 +303,11 @@ bool paired_open(struct program *program)
 		.metered_connections = program->config.sync_metered ? count_connections : NULL,
 		.context = program,
 	};
-	struct sockaddr_storage virtual_ip;
 	enum err e = hub_witness_new(program);
 
-	if (presence_parse_virtual_ip(program->config.pair_virtual_ip, &virtual_ip))
-		host_port_of_socket(&virtual_ip, hooks.virtual_ip);
 	if (!e && !pair_is_configured(program->config.data_dir))
 		return true;
+	pair_settings_virtual_ip(&program->config, hooks.virtual_ip);
 	if (!e)
 		e = pair_member_new(&program->member);
 	if (!e)

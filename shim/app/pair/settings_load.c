@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/pair/settings_load.h"
 
+#include "shim/app/cli/location.h"
 #include "shim/app/config/retention.h"
 #include "shim/app/config/token_config.h"
+#include "shim/app/doctor/survey.h"
+#include "shim/app/machine/host_settings.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/limits.h"
+#include "shim/net/host_port.h"
+#include "shim/pair/promotion/presence.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -123,4 +128,19 @@ void pair_settings_reload(struct pair_settings *settings, const struct config *c
 	pair_settings_set(settings, "pod-access", config->pod_access);
 	pair_settings_set(settings, "pod-access-namespaces",
 			  describe_list(config->pod_access_namespaces, text));
+}
+
+/* `kedge setup k3s` does not set pair-virtual-ip for this purpose, because release 0.5.0 would
+ * refuse that option after a downgrade. */
+void pair_settings_virtual_ip(const struct config *config, char ret_ip[INET6_ADDRSTRLEN])
+{
+	const char *text = config->pair_virtual_ip;
+	struct sockaddr_storage address;
+	char saved[HOST_VALUE_BYTES];
+
+	if (!text[0] && config->file && !strcmp(config->file, SERVICE_CONFIG_FILE) &&
+	    host_setting_find(SITE_OPTIONS_FILE, "virtual-ip", saved))
+		text = saved;
+	if (presence_parse_virtual_ip(text, &address))
+		host_port_of_socket(&address, ret_ip);
 }

@@ -9,9 +9,13 @@
 #include "shim/app/config/config.h"
 #include "shim/pair/forward/pair_settings.h"
 
+#include <netinet/in.h>
+
 /* Call it once, before other threads use the settings. */
 void pair_settings_load(struct pair_settings *settings, const struct config *config);
 /* Updates the options that a reload can change. */
 void pair_settings_reload(struct pair_settings *settings, const struct config *config);
+/* Prints the pair's virtual IP without a port, if it has one. */
+void pair_settings_virtual_ip(const struct config *config, char ret_ip[INET6_ADDRSTRLEN]);
 
 #endif

@@ -104,16 +104,14 @@ bool site_options_load(const struct setup *setup, const json_t *of_token, bool i
 	return !options->pod_access || check_pod_access(options);
 }
 
-static void describe_pair(struct setup *setup, const struct site_options *options,
-			  struct managed_file *file)
+static void describe_promotion(struct setup *setup, const char *virtual_ip,
+			       struct managed_file *file)
 {
 	char port[HOST_VALUE_BYTES] = "6443";
 
 	(void)k3s_setting("k3s", "https-listen-port", port);
-	managed_file_print(file, "pair-virtual-ip: %s:%s\n", options->virtual_ip, port);
-	if (!options->promote_from_hub)
-		return;
-	managed_file_print(file, "sync-hub-promotion: true\n");
+	managed_file_print(file, "sync-hub-promotion: true\npair-virtual-ip: %s:%s\n", virtual_ip,
+			   port);
 	setup_say(setup, SETUP_CHOICES,
 		  "Operators at the hub can promote a machine that waits for its peer. The site "
 		  "then runs without the writes that only the peer has.");
@@ -122,7 +120,9 @@ static void describe_pair(struct setup *setup, const struct site_options *option
 void site_options_describe(struct setup *setup, const struct site_options *options,
 			   struct managed_files *files)
 {
-	struct managed_file *saved = managed_files_add(files, SITE_OPTIONS_FILE, NULL);
+	/* A member reads its virtual IP from the saved options. */
+	struct managed_file *saved =
+		managed_files_add(files, SITE_OPTIONS_FILE, options->virtual_ip ? "kedge" : NULL);
 	struct managed_file *file = managed_files_add(files, SETUP_DROP_IN, "kedge");
 	char *text = json_dumps(options->json, JSON_SORT_KEYS);
 
@@ -152,8 +152,8 @@ void site_options_describe(struct setup *setup, const struct site_options *optio
 			  "that this site holds. These guards therefore do not protect the site "
 			  "from its hub.");
 	}
-	if (options->virtual_ip)
-		describe_pair(setup, options, file);
+	if (options->promote_from_hub && options->virtual_ip)
+		describe_promotion(setup, options->virtual_ip, file);
 	if (options->pod_access) {
 		managed_file_print(file, "pod-access: %s\npod-access-namespaces: '%s'\n",
 				   options->pod_access, options->pod_access_namespaces);
