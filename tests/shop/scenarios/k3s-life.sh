@@ -35,7 +35,9 @@ answers_at() {
 # shorten NAME DAYS : keepalived and the checks use this certificate. A year would also outdate the record of the last restart.
 shorten() {
 	on "$1" sh -ec "cd $SERVER/tls; rm -f /var/lib/kedge-setup/k3s-restarted
-		openssl x509 -in client-admin.crt -CA client-ca.crt -CAkey client-ca.key -set_serial 1 -days $2 -out new; mv new client-admin.crt"
+		openssl x509 -x509toreq -in client-admin.crt -key client-admin.key -copy_extensions copy -ext extendedKeyUsage |
+			openssl x509 -req -copy_extensions copy -CA client-ca.crt -CAkey client-ca.key -set_serial 1 -days $2 -out new
+		mv new client-admin.crt" 2>/dev/null && ! lasts "$1" 90 >/dev/null
 }
 lasts() { on "$1" openssl x509 -checkend $(($2 * 86400)) -in $SERVER/tls/client-admin.crt; } # NAME DAYS
 is_renewed() { lasts "$1" 364 && ! lasts "$1" 366 && on "$1" systemctl is-active k3s; }
@@ -53,9 +55,9 @@ sample_application() {
 }
 
 regular_renewal() {
+	shorten first 80 && shorten second 80 && set_timer first 10s && set_timer second 10s || return
 	touch "$work/sampling"
 	sample_application &
-	shorten first 80 && shorten second 80 && set_timer first 10s && set_timer second 10s
 	await "the timer renews the first machine's certificate for a year" is_renewed first
 	await "and the second machine's" is_renewed second
 	rm "$work/sampling"
@@ -67,11 +69,11 @@ regular_renewal() {
 
 renewal_alone() {
 	local before
-	before=$(invocation first k3s) && on second systemctl stop k3s && shorten first 40 && renew first
+	before=$(invocation first k3s) && on second systemctl stop k3s && shorten first 40 && renew first || return
 	verify "k3s does not restart while the other one is down" prints "$before" invocation first k3s
 	shut_down second
 	await "the hub has the reason" hub_says "does not restart k3s.*because"
-	shorten first 0 && sleep 2 && renew first
+	shorten first 0 && sleep 2 && renew first || return
 	verify "the survivor replaces an expired certificate" is_renewed first
 	await "the application answers" answers
 	boot second
