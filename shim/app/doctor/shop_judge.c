@@ -59,7 +59,7 @@ static void judge_restart(const struct kubernetes_facts *facts, struct findings 
 			facts->service);
 	if (facts->is_disabled)
 		findings_report(findings,
-				VERDICT(KUBERNETES_CANNOT_RESTART, API, GRACE_CHANGE_S,
+				VERDICT(KUBERNETES_CANNOT_RESTART, SUBJECT_BOOT, GRACE_CHANGE_S,
 					"run `systemctl unmask k3s` and `systemctl enable k3s`"),
 				"k3s.service is not enabled, so it would not start after a reboot");
 	if (is_set(facts->syntax_error))

@@ -9,6 +9,9 @@
 #include "shim/app/machine/k3s_guard.h"
 #include "shim/app/machine/systemctl.h"
 
+/* The subject of a finding that prevents a start at boot, but not a restart. */
+#define SUBJECT_BOOT "boot"
+
 enum evidence { EVIDENCE_UNKNOWN, EVIDENCE_NO, EVIDENCE_YES };
 
 /* About a control plane that is meant to use this kedge. */

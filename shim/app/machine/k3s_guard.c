@@ -214,14 +214,6 @@ static bool has_new_database(const struct k3s_server *k3s)
 	       (stat(K3S_SAVED_SETTINGS, &saved) || database.st_ctime >= saved.st_mtime);
 }
 
-static bool has_kept_token(const struct k3s_server *k3s)
-{
-	char token[HOST_VALUE_BYTES], hash[K3S_TOKEN_HASH_BYTES];
-
-	return k3s_token_of_server(k3s, token) &&
-	       k3s_token_find_kept(k3s_token_hash(token, hash), token);
-}
-
 static struct k3s_verdict refuse(const char *cause, const char *detail, const char *remedy)
 {
 	struct k3s_verdict verdict = {.course = K3S_MUST_NOT_START, .remedy = remedy};
@@ -264,12 +256,11 @@ struct k3s_verdict k3s_guard_judge(const struct k3s_server *k3s)
 	k3s_find_syntax_error(k3s, invalid);
 	if (k3s_has_endpoint(k3s) || (has_drop_in && invalid[0]))
 		return (struct k3s_verdict){.course = K3S_HAS_ENDPOINT};
+	if (has_new_database(k3s) && has_drop_in)
+		return (struct k3s_verdict){.course = K3S_HAS_LEFT};
 	if (has_new_database(k3s))
-		return has_drop_in || has_kept_token(k3s)
-			       ? (struct k3s_verdict){.course = K3S_HAS_LEFT}
-			       : refuse("it has another cluster in a database of its own", "",
-					"follow the runbook "
-					"KedgeKubernetesUsesOtherStore" OR_LEAVE);
+		return refuse("it would use a database of its own instead of kedge", "",
+			      "follow the runbook KedgeKubernetesUsesOtherStore" OR_LEAVE);
 	if (has_drop_in)
 		return refuse("it has no datastore-endpoint, and would serve an empty or outdated "
 			      "cluster",

@@ -39,12 +39,19 @@ static bool read_token(const char *path, char token[HOST_VALUE_BYTES])
 	return true;
 }
 
+static bool read_cluster(const struct setup *setup, struct cluster_facts *ret_facts)
+{
+	const struct service_user user = service_user_find(NULL, setup->config.data_dir);
+
+	return cluster_facts_read(setup->config.data_dir, NULL, &user, ret_facts);
+}
+
 /* After `k3s token rotate` or the restore of a snapshot, the cluster needs another token. */
 static void follow_datastore(const struct setup *setup, struct machine_plan *plan)
 {
 	struct cluster_facts facts;
 
-	if (cluster_facts_read(setup->config.data_dir, NULL, NULL, &facts) &&
+	if (read_cluster(setup, &facts) &&
 	    !k3s_token_has_hash(plan->k3s_token, facts.k3s_token_hash))
 		(void)k3s_token_find(&plan->k3s, facts.k3s_token_hash, plan->k3s_token);
 }
@@ -87,8 +94,8 @@ bool k3s_token_verify(const struct setup *setup, const struct machine_plan *plan
 {
 	struct cluster_facts facts;
 
-	if (!cluster_facts_read(setup->config.data_dir, NULL, NULL, &facts) ||
-	    !facts.k3s_token_hash[0] || k3s_token_has_hash(plan->k3s_token, facts.k3s_token_hash))
+	if (!read_cluster(setup, &facts) || !facts.k3s_token_hash[0] ||
+	    k3s_token_has_hash(plan->k3s_token, facts.k3s_token_hash))
 		return true;
 	return setup_fail("the datastore has a k3s cluster whose keys are encrypted with another "
 			  "k3s token. " PASS_IT);

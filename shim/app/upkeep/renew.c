@@ -5,6 +5,7 @@
 #include "shim/app/cli/verb.h"
 #include "shim/app/doctor/kube_api.h"
 #include "shim/app/doctor/shop_check.h"
+#include "shim/app/doctor/shop_judge.h"
 #include "shim/app/machine/systemctl.h"
 #include "shim/app/serve/preflight.h"
 #include "shim/app/setup/managed_files.h"
@@ -96,7 +97,7 @@ static void take_finding(struct renewal_facts *facts, const struct finding *find
 		return;
 	if (finding->level == FINDING_UNKNOWN && !strcmp(finding->subject, "distribution"))
 		add_obstacle(facts, OBSTACLE_UNVERIFIED, finding->text);
-	if (finding->level != FINDING_WRONG)
+	if (finding->level != FINDING_WRONG || !strcmp(finding->subject, SUBJECT_BOOT))
 		return;
 	if (id == PROBLEM_KUBERNETES_CANNOT_RESTART || id == PROBLEM_KUBERNETES_USES_OTHER_STORE)
 		add_obstacle(facts, OBSTACLE_CANNOT_START, finding->text);

@@ -37,9 +37,13 @@ static bool is_time(const struct renewal_facts *facts, int64_t days_left)
 
 const char *renewal_obstacle(const struct renewal_facts *facts)
 {
+	/* The same change may be why the other machine has not returned from its restart. */
+	const bool is_last_day = facts->expiry_s - facts->now_s < DAY_S;
+	const bool has_change = facts->obstacles[OBSTACLE_CHANGE][0];
 	const bool is_accepted[OBSTACLE_COUNT] = {
 		[OBSTACLE_UNVERIFIED] = facts->expiry_s <= facts->now_s,
-		[OBSTACLE_NO_FAILOVER] = is_time(facts, NO_FAILOVER_DAYS),
+		[OBSTACLE_NO_FAILOVER] =
+			has_change ? is_last_day : is_time(facts, NO_FAILOVER_DAYS),
 		[OBSTACLE_CHANGE] = is_time(facts, CHANGE_DAYS),
 	};
 

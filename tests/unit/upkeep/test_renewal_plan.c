@@ -66,7 +66,12 @@ static void a_healthy_server_restarts_at_night_if_it_can(void **state)
 
 static void a_risk_delays_the_restart_and_a_sure_failure_prevents_it(void **state)
 {
+	const struct simulated_k3s both = three_years((struct simulated_k3s){
+		.life_days = 365, .obstacles = 1U << OBSTACLE_CHANGE | 1U << OBSTACLE_NO_FAILOVER});
+
 	(void)state;
+	assert_int_equal(both.restarts, 3);
+	assert_int_equal(both.days_left, 0);
 	assert_int_equal(with(OBSTACLE_CHANGE).days_left, 19);
 	assert_int_equal(with(OBSTACLE_NO_FAILOVER).days_left, 9);
 	assert_int_equal(with(OBSTACLE_NO_FAILOVER).restarts_by_day, 0);
