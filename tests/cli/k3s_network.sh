@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # k3s_network.sh [KEDGE] : the settings, the route and the restarts that `kedge k3s network` chooses.
 # It runs in namespaces of its own, so it needs root. The shop scenario "network" runs k3s itself.
+# shellcheck disable=SC2016,SC2317 # single quotes are for another shell; ok calls the functions
 set -u
 if [ -z "${IN_NAMESPACES:-}" ]; then
 	unshare -mn sh -c 'ip link add type veth && ip link add type vxlan id 1 dstport 1' 2>/dev/null ||

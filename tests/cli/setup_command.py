@@ -36,6 +36,14 @@ install -D /dev/fd/0 /opt/interrupt/systemctl <<'END'
 exec /bin/systemctl "$@"
 END
 """
+# A router that advertises 10.0.0.99 with the VRRP ID 20.
+ADVERTISE = """import socket, time
+link = socket.socket(socket.AF_INET, socket.SOCK_RAW, 112)
+link.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b"eth0")
+while link.sendto(bytes([0x21, 20, 100, 1, 0, 1, 0, 0, 10, 0, 0, 99]), ("224.0.0.18", 0)):
+    open("/run/advertises", "w").close()
+    time.sleep(0.1)
+"""
 FINGERPRINT = """find /etc/{kedge,rancher,keepalived,systemd/system} /var/lib/{kedge-setup,kedge/data/pair} \
     /var/lib/kedge/data/sync/site.pem -printf '%p %i\n' 2>/dev/null || true
 systemctl show -p InvocationID kedge k3s keepalived kedge-fleet"""
@@ -133,6 +141,7 @@ def refusals(host):
     host.refuses(f"{PAIR}/24", "without a prefix length")
     host.refuses(f"{PAIR} --witness hub", "needs a token from the hub")
     host.refuses("k3s --promote-from-hub", "needs --virtual-ip")
+    host.refuses("k3s --vrrp-id 7", "needs --virtual-ip")
     host.refuses("k3s --witness none", "applies only with --virtual-ip")
     host.refuses("k3s --pod-access all --pod-access-namespaces $'a\\nname: b'", "list of namespaces")
     host.refuses("k3s --pod-access all", "list of namespaces")
@@ -251,11 +260,31 @@ def grow_to_a_pair(first, second, hub):
     first.refuses("k3s -", "another site or hub", other_hub)
     first.sh("ip address flush eth0; ip address add 10.0.0.77/24 dev eth0")
     moved = first.setup("k3s")["token"]
+    check("k3s restarts with the new address",
+          happens(lambda: first.attempt("grep 10.0.0.77 /run/kedge-k3s/address.yaml")[0] == 0))
     check("a new address needs a new token", moved != report["token"])
     check("so does a new policy", first.setup("k3s --policy available")["token"] != moved)
     first.sh("ip address flush eth0; ip address add 10.0.0.1/24 dev eth0")
     report = first.setup("k3s")
+    first.sh("systemctl start k3s")  # waits for the restart
     check("the policy stays, and has its cost", "can run twice" in " ".join(report["choices"]), report)
+
+
+def network_settings(first, hub):
+    """Returns a token with a VRRP ID of its own."""
+    own = "/etc/rancher/k3s/config.yaml"
+    hub.sh("cat >/run/router.py; systemd-run python3 /run/router.py", ADVERTISE)
+    check("a router advertises", happens(lambda: hub.attempt("test -e /run/advertises")[0] == 0))
+    first.refuses("k3s --virtual-ip 10.0.0.20", "10.0.0.9 already uses the VRRP ID 20")
+    first.write(own, "node-ip: 10.0.0.77\n")
+    first.refuses("k3s", "not this machine's own address")
+    first.write(own, "flannel-iface: lo\n")
+    first.setup("k3s --vrrp-id 21")
+    check("the user's interface counts", "flannel-iface" not in first.sh(f"cat {K3S}; rm {own}"))
+    report = first.setup("k3s")
+    check("otherwise flannel gets the pair's", "flannel-iface: 'eth0'" in first.sh(f"cat {K3S}"))
+    check("k3s keeps running with its address", "k3s.service" not in " ".join(report["changes"]), report)
+    check("the VRRP ID stays", "virtual_router_id 21\n" in first.sh(f"cat {KEEPALIVED}"))
     return report["token"]
 
 
@@ -334,7 +363,8 @@ def main():
         overridden_settings(first)
         failing_service(first)
         drop_in_files(first)
-        first_token = grow_to_a_pair(first, second, hub)
+        grow_to_a_pair(first, second, hub)
+        first_token = network_settings(first, hub)
         join(second, first, first_token)
         check("the second member saves snapshots", second.saves_nightly())
         second.refuses("k3s --replace-member", "still connected")

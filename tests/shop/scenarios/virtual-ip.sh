@@ -69,7 +69,8 @@ late_interface() {
 		sleep 3; ip link set late name eth0; ip link set eth0 up' && second_takes_over "when its interface gets its name"
 	router ip link delete p-second && on second systemctl restart keepalived && sleep 3 &&
 		router ip link add p-second up master shop type veth peer name eth0 \
-			netns "$(cat "$work/machines/second/pid")" address "$(mac_address 2)" && second_takes_over "when its adapter is plugged in"
+			netns "$(cat "$work/machines/second/pid")" address "$(mac_address 2)" && second_takes_over "when its adapter is plugged in" || return
+	verify "keepalived has waited without exiting" prints 0 on second systemctl show --property NRestarts --value keepalived
 }
 
 verify "another pair is in the network" neighbor && verify "the first machine starts" machine first 10.0.0.1 &&
