@@ -32,7 +32,8 @@ static bool is_own_adapter(const struct ifaddrs *entry, const uint8_t *hardware)
 	return false;
 }
 
-static bool await_answer(int fd, const struct ifaddrs *entries, in_addr_t address)
+static bool await_answer(int fd, const struct ifaddrs *entries, in_addr_t address,
+			 uint8_t ret_holder[ETH_ALEN])
 {
 	int64_t end_ns = clock_now_ns(&clock_system) + PROBE_WAIT_MS * NS_PER_MS, left_ms;
 	struct pollfd readable = {.fd = fd, .events = POLLIN};
@@ -42,13 +43,15 @@ static bool await_answer(int fd, const struct ifaddrs *entries, in_addr_t addres
 	       poll(&readable, 1, (int)left_ms) > 0)
 		if (recv(fd, &packet, sizeof(packet), 0) == (ssize_t)sizeof(packet) &&
 		    !memcmp(packet.arp_spa, &address, sizeof(address)) &&
-		    !is_own_adapter(entries, packet.arp_sha))
+		    !is_own_adapter(entries, packet.arp_sha)) {
+			memcpy(ret_holder, packet.arp_sha, ETH_ALEN);
 			return true;
+		}
 	return false;
 }
 
 static enum evidence probe(const struct ifaddrs *entries, const struct sockaddr_ll *link,
-			   in_addr_t address)
+			   in_addr_t address, uint8_t ret_holder[ETH_ALEN])
 {
 	struct ether_arp request = {.ea_hdr = {htons(ARPHRD_ETHER), htons(ETH_P_IP), ETH_ALEN,
 					       sizeof(address), htons(ARPOP_REQUEST)}};
@@ -69,7 +72,7 @@ static enum evidence probe(const struct ifaddrs *entries, const struct sockaddr_
 	for (int i = 0; i < PROBE_COUNT && found == EVIDENCE_NO; i++)
 		if (sendto(fd, &request, sizeof(request), 0, target, sizeof(all)) < 0)
 			found = EVIDENCE_UNKNOWN;
-		else if (await_answer(fd, entries, address))
+		else if (await_answer(fd, entries, address, ret_holder))
 			found = EVIDENCE_YES;
 	close(fd);
 	return found;
@@ -108,6 +111,6 @@ void address_probe(struct virtual_ip_facts *facts)
 			link = address_of(entry, AF_PACKET);
 	}
 	if (link && link->sll_hatype == ARPHRD_ETHER)
-		facts->is_held_elsewhere = probe(entries, link, wanted);
+		facts->is_held_elsewhere = probe(entries, link, wanted, facts->holder);
 	freeifaddrs(entries);
 }

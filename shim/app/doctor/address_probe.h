@@ -8,7 +8,7 @@
 
 #include "shim/app/doctor/shop_judge.h"
 
-/* Reads `address` and `interface`, and sets `has_link`, `has_own_address` and `is_held_*`. */
+/* Reads `address` and `interface`, and sets `has_*`, `is_held_*` and `holder`. */
 void address_probe(struct virtual_ip_facts *facts);
 
 #endif

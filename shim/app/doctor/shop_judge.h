@@ -47,6 +47,7 @@ struct virtual_ip_facts {
 	bool has_own_address; /* on that interface, in the network of the virtual IP */
 	bool is_held_here;
 	enum evidence is_held_elsewhere;
+	uint8_t holder[6];     /* the MAC address of that other device */
 	const char *api_error; /* at the virtual IP */
 };
 

@@ -62,6 +62,25 @@ static bool may_be_peer_address(const struct machine_plan *plan, const char *sen
 	return !is_known;
 }
 
+/* The peer can be silent while this machine advertises the previous virtual IP with the same ID,
+ * because keepalived postpones its own advertisement whenever it rejects one. */
+static bool is_peer_adapter(const struct machine_plan *plan, const uint8_t *holder)
+{
+	for (size_t i = 0; i < TRANSPORT_ADDRESSES_MAX; i++) {
+		char host[INET_ADDRSTRLEN];
+		struct virtual_ip_facts peer = {.address = host, .interface = plan->ip.interface};
+
+		if (sscanf(plan->member.others[i], "%15[0-9.]", host) != 1 ||
+		    !strcmp(host, plan->ip.address))
+			continue;
+		address_probe(&peer);
+		if (peer.is_held_elsewhere == EVIDENCE_YES &&
+		    !memcmp(peer.holder, holder, sizeof(peer.holder)))
+			return true;
+	}
+	return false;
+}
+
 /* The peer has either the previous virtual IP, or the new one already. */
 static bool is_from_peer(const struct machine_plan *plan, const struct last_setup *last,
 			 const struct vrrp_advertisement *seen)
@@ -135,7 +154,8 @@ bool virtual_ip_check_free(struct setup *setup, const struct machine_plan *plan)
 		return refuse_address(plan);
 	if (!last.is_same && !find_groups(plan, &last, &groups))
 		return false;
-	if (facts.is_held_elsewhere == EVIDENCE_YES && !groups.peer_holds_address)
+	if (facts.is_held_elsewhere == EVIDENCE_YES && !groups.peer_holds_address &&
+	    !is_peer_adapter(plan, facts.holder))
 		return refuse_address(plan);
 	return !groups.rival[0] || refuse_id(plan, &groups);
 }

@@ -30,11 +30,14 @@ choices() {
 	verify "the token carries another ID" set_up && await "one machine has the address" only_holder 'first|second' || return
 	refuses "a change to a device's address is refused" "not a free address" --virtual-ip 10.0.0.50
 	refuses "a change to another pair's address is refused" "not a free address" --virtual-ip 10.0.0.77
+	refuses "a change to the peer's own address is refused" "not a free address" --virtual-ip 10.0.0.2
 	refuses "a change to an ID in use is refused" "VRRP ID 10" --vrrp-id 10
 	VIRTUAL_IP=10.0.0.11
 	verify "the first machine takes a new address" on first kedge setup k3s --virtual-ip $VIRTUAL_IP --reset-options
 	await "it holds that address" only_holder first
-	verify "the second accepts that its peer has it" on second kedge setup k3s --virtual-ip $VIRTUAL_IP
+	on first systemctl kill --signal STOP keepalived
+	verify "the second accepts that its silent peer has it" on second kedge setup k3s --virtual-ip $VIRTUAL_IP
+	on first systemctl kill --signal CONT keepalived
 	verify "the ID stays" uses_id first 200
 	verify "the old address is gone" prints_nothing holders 10.0.0.10
 }
@@ -66,7 +69,7 @@ lost_lease() {
 
 late_interface() {
 	on second sh -ec 'systemctl stop keepalived; ip link set eth0 down; ip link set eth0 name late; systemctl start keepalived
-		sleep 3; ip link set late name eth0; ip link set eth0 up' && second_takes_over "when its interface gets its name"
+		sleep 3; ip link set late name eth0; ip link set eth0 up' && second_takes_over "when its interface gets its name" || return
 	router ip link delete p-second && on second systemctl restart keepalived && sleep 3 &&
 		router ip link add p-second up master shop type veth peer name eth0 \
 			netns "$(cat "$work/machines/second/pid")" address "$(mac_address 2)" && second_takes_over "when its adapter is plugged in" || return
