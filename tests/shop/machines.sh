@@ -67,7 +67,7 @@ create_cgroups() {
 
 find_init() { pgrep --parent "$(cat "$1/parent")" >"$1/pid"; } # DIRECTORY
 runs_systemd() { on "$1" test -e /run/is-test-machine -a -S /run/dbus/system_bus_socket; }
-has_address() { on "$1" ip -oneline address show to "$(address_of "$1")" | grep -q .; }
+has_address() { on "$1" ip -oneline address show to "$(address_of "$1")" | grep . >/dev/null; }
 
 # boot NAME : powers the machine on, and returns when it has its address and systemd accepts commands.
 boot() {

@@ -12,7 +12,7 @@ start_daemon() {
 	router setsid --fork sh -c 'echo $$ >"$0"; exec "$@"' "$work/$1.pid" "${@:2}" </dev/null >>"$work/$1.log" 2>&1
 	until_true 60 alive_file "$work/$1.pid"
 }
-router_listens() { router ss --no-header --listening --tcp --udp "sport = $1" | grep -q .; } # PORT
+router_listens() { router ss --no-header --listening --tcp --udp "sport = $1" | grep . >/dev/null; } # PORT
 
 # The router has no other interfaces than these, so nothing can reach the host's network.
 start_network() {
@@ -52,7 +52,7 @@ start_dhcp() {
 		until_true 60 router_listens 67
 }
 
-has_gateway() { on "$1" ip route show default via "$(cat "$work/subnet").254" | grep -q .; } # NAME
+has_gateway() { on "$1" ip route show default via "$(cat "$work/subnet").254" | grep . >/dev/null; } # NAME
 route_is_current() { if [ -e "$work/no-route" ]; then ! has_gateway "$1"; else has_gateway "$1"; fi; }
 
 update_route() { # NAME
