@@ -19,9 +19,8 @@ certificate() { on worker openssl x509 -noout -serial -in /var/lib/rancher/k3s/a
 reaches_cluster_ip() { on worker curl --silent --show-error --insecure --max-time 5 https://10.43.0.1/; }
 
 lose_server() {
-	local end=$((SECONDS + OBSERVE_S))
-	till_survives "$1 loses its power" cut_power "$1" || return
-	while [ $SECONDS -lt $end ]; do sleep 1; done
+	await "$1 has the virtual IP" has_virtual_ip "$1" && till_survives "$1 loses its power" cut_power "$1" || return
+	sleep $OBSERVE_S
 	verify "the worker has kept its Pods" retry 60 prints "$pods" till_answers || return
 	await "the other server reaches them" kube "$(other "$1")" --namespace shop exec deployment/till -- true
 	verify "$1 boots" boot "$1" && await "the shop recovers" shop_is_whole
@@ -39,7 +38,8 @@ verify "the servers are uncordoned" kube first uncordon first second
 await "the till answers on both servers" shop_is_whole || return
 pods=$(kube first --namespace shop get pods --output name | cut -d / -f 2 | sort -r | xargs) serial=$(certificate)
 
-verify "the token is deleted" on first k3s token delete "${clipboard##*:}"
+token=${clipboard##*:}
+verify "the token is deleted" on first k3s token delete "${token%.*}"
 verify "the uplink fails" uplink no-route || return
 verify "the agent has a time limit" prints_other infinity on worker systemctl show --value --property RuntimeMaxUSec k3s-agent
 verify "the agent restarts" on worker timeout 300 systemctl restart k3s-agent || return
