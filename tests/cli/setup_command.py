@@ -188,6 +188,7 @@ def overridden_settings(host):
     check("a replaced list is named", f"{own} replaces it" in " ".join(host.setup("k3s")["choices"]))
     for path, text, message in ((own, "datastore-endpoint:\n", "replaces the datastore-endpoint"),
                                 (own, "datastore-endpoint: # old\n  mysql://db\n", "migrate.md"),
+                                (own, "datastore-cafile: /lost.crt\n", "replaces the datastore-cafile"),
                                 (own, "a:\n\t- b\n", "60.yaml, line 2"),
                                 ("/etc/default/k3s", "K3S_CONFIG_FILE=/srv/k3s.yaml\n", "would ignore")):
         host.write(path, text)

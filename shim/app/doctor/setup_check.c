@@ -32,9 +32,14 @@ void setup_check(const struct machine_survey *survey)
 
 	if (survey->memory || !survey->is_set_up || !host_file_read(K3S_UNIT_DROP_IN, unit))
 		return;
-	if (!strstr(unit, K3S_GUARD_COMMAND))
+	if (!strstr(unit, K3S_GUARD_COMMAND) || !k3s_is_guarded())
 		report_gap(survey, "a reinstalled k3s would start an empty cluster, and a rotated "
 				   "token could keep k3s from starting");
+	else if (systemctl_state(json_object_get(survey->units, "k3s.service")) == UNIT_RUNNING &&
+		 !user_path_exists(K3S_RUNNING_INPUTS))
+		findings_say(survey->findings, FINDING_WARNING, "set-up",
+			     "run `systemctl restart k3s`, on one machine at a time",
+			     "k3s still runs with the settings of an older set-up");
 	if (!strstr(unit, K3S_NETWORK_COMMAND))
 		report_gap(survey, "k3s is not prepared to start without a default route");
 	if (lacks_renewal(survey))

@@ -9,6 +9,7 @@
 
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 /* --- kedge ------------------------------------------------------------------------------------ */
 
@@ -110,8 +111,22 @@ static bool has_effect(const struct k3s_settings *result, const char *name, cons
 	return false;
 }
 
-/* An operator may override the tuning, but not the datastore or the virtual IP.  No message has a
- * value, because that may contain a password. */
+/* An operator may override the tuning, and may use other files that exist.  The datastore, the
+ * virtual IP and a token that this run was given must take effect. */
+static bool may_override(const struct setup *setup, const struct k3s_settings *result,
+			 const char *name)
+{
+	char path[HOST_VALUE_BYTES];
+
+	if (!strcmp(name, "token-file") &&
+	    (setup->call->argument || invocation_has(setup->call, "--k3s-token-file")))
+		return false;
+	if (strstr(name, "file"))
+		return k3s_settings_get(result, name, path) && !access(path, R_OK);
+	return strcmp(name, "datastore-endpoint") != 0 && strcmp(name, "tls-san") != 0;
+}
+
+/* No message has a value, because that may contain a password. */
 static bool check_k3s_setting(struct setup *setup, const struct k3s_settings *result,
 			      const char *name, const json_t *wanted)
 {
@@ -127,7 +142,7 @@ static bool check_k3s_setting(struct setup *setup, const struct k3s_settings *re
 		return true;
 	if (!source[0])
 		source = "a later file in config.yaml.d";
-	if (!strcmp(name, "datastore-endpoint") || !strcmp(name, "tls-san"))
+	if (!may_override(setup, result, name))
 		return setup_fail("%s replaces the %s that k3s needs. %s", source, name, remedy);
 	setup_say(setup, SETUP_CHOICES,
 		  "The %s that kedge writes for k3s has no effect, because %s replaces it. %s.",
