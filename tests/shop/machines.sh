@@ -12,6 +12,8 @@ is_off() { ! is_on "$1"; }
 # on NAME COMMAND... : runs the command on the machine, as root.
 on() {
 	is_on "$1" || { echo "the machine $1 is off" >&2 && return 126; }
+	# Until the firmware has finished, the machine still sees the host's files.
+	[ -e "/proc/$(<"$work/machines/$1/pid")/root/run/is-test-machine" ] || { echo "$1 has not booted" >&2 && return 126; }
 	nsenter --target "$(cat "$work/machines/$1/pid")" --all env -i -C /root HOME=/root LANG=C.UTF-8 \
 		PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "${@:2}"
 }

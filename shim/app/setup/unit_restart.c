@@ -111,6 +111,6 @@ bool unit_restart(const char *unit)
 			unit);
 	if (start == START_FAILED || start == START_INVALID)
 		return report_failure(unit, start);
-	/* If the job has ended without a start, systemctl knows why, such as a failed dependency. */
+	/* If the job has ended without a start, systemctl names the cause. */
 	return systemctl_run("start", unit, problem) || setup_fail("%s", problem);
 }

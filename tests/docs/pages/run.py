@@ -22,7 +22,8 @@ from steps import Step, read_pages, read_steps
 RUN_ELSEWHERE = {"docs/tutorials/shop.md", "docs/how-to/add-a-worker.md"}  # by tests/shop/scenarios
 JOURNEYS = Path("tests/docs/pages/journeys")
 # The commands that have subcommands.
-GROUPS = ("auth", "config", "conflicts", "fleet", "image", "pair", "pending", "rules", "setup", "site", "snapshot")
+GROUPS = ("auth", "config", "conflicts", "fleet", "image", "k3s", "pair", "pending", "rules", "setup", "site",
+          "snapshot")
 PATIENCE_S = 20.0
 COMPILES_S = 600.0  # `make run`, where something has changed
 LONG_S = 3600.0
