@@ -13,18 +13,21 @@ fi
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 cd "$work" || exit 1
 mkdir etc && cp -a /etc/{alternatives,ld.so.cache} etc/ && mount --bind etc /etc && mount -t tmpfs none /run || exit 1
-mkdir -p /etc/rancher/k3s/config.yaml.d /etc/kedge /run/kedge-k3s bin
+mkdir -p /etc/rancher/k3s/config.yaml.d /etc/kedge /etc/systemd/system /run/kedge-k3s bin
+printf '[Service]\nExecStart=/run/k3s server\n' >/etc/systemd/system/k3s.service && touch /run/k3s
 printf '#!/bin/sh\necho "$2" >>restarts\n' >bin/systemctl && chmod +x bin/systemctl && PATH=$work/bin:$PATH
 OFFLINE=/etc/rancher/k3s/config.yaml.d/40-kedge-network.yaml
 
 adapter() { ip link add "$1" up type veth peer name "$1-port" && ip link set "$1-port" "$3" && ip address add "$2" dev "$1"; }
 settings() { printf '%b\n' "$1" >/etc/rancher/k3s/config.yaml; }
 supplied() { rm -f $OFFLINE && "$kedge" k3s network >/dev/null && { [ ! -e $OFFLINE ] || xargs <$OFFLINE; }; }
-restarted() { : >restarts && "$kedge" k3s network --repair && xargs <restarts; }
+restarted() { : >restarts && "$kedge" k3s network --repair >/dev/null && xargs <restarts; }
 
 ip link set lo up && adapter cni0 10.42.0.1/24 up && adapter unleased 169.254.0.1/16 up || exit 1
 ok "neither a bridge of Pods nor a link-local address is chosen" prints "" supplied
 adapter unplugged 10.9.0.1/24 down && adapter modem 100.64.0.1/24 up && ip link set modem arp off && adapter lan 10.0.0.1/24 up
+restarted >/dev/null
+ok "a late address is recorded" says "node-ip: '10" /run/kedge-k3s/address.yaml
 ok "the connected LAN is chosen" until_true 60 prints "node-ip: 10.0.0.1 flannel-iface: lan" supplied
 ok "cluster IPs have a route" ends_with 0 "dev lo" ip route get 10.43.0.1
 ok "other addresses have none" ends_with 2 unreachable ip route get 198.51.100.1
@@ -48,10 +51,15 @@ ok "a returning default route restarts nothing" prints "" restarted
 ok "that route takes precedence" ends_with 0 "dev modem" ip route get 10.43.0.1
 ok "with a default route, k3s chooses by itself" prints "" supplied
 ip address flush modem
-ok "k3s restarts when the modem takes its address away" prints k3s restarted
+ok "k3s does not move to another interface at once" prints "" restarted
+echo 0 >/run/kedge-k3s/next-move
+ok "it moves if its address stays away" prints k3s restarted
+rm /run/k3s
+ok "but not if it could not start again" prints "" restarted
+touch /run/k3s
 supplied >/dev/null && ip address flush lan && ip address flush unplugged
 ok "k3s keeps running while there is no other address" prints "" restarted
-ip address add 10.0.0.2/24 dev lan
+ip address add 10.0.0.2/24 dev lan && rm /run/kedge-k3s/next-move
 ok "the settings of one start do not bind the next" prints k3s restarted
 settings 'node-ip: 10.0.0.1'
 ok "a restart would not help with a fixed address" prints "" restarted

@@ -20,6 +20,8 @@
 
 #define NEXT_TUNNEL_REPAIR "/run/kedge-k3s.next-tunnel-repair"
 #define TUNNEL_REPAIR_PAUSE_S 3600 /* in case a restart does not help */
+#define NEXT_MOVE "/run/kedge-k3s/next-move"
+#define MOVE_DELAY_S 300 /* longer than the reboot of a switch */
 #define TUNNEL "flannel.1"
 #define COMMAND_TIMEOUT_S 10
 #define OUTPUT_BYTES_MAX 4096
@@ -48,6 +50,14 @@ static bool write_text(const char *path, const char *text)
 		return true;
 	verb_cannot(strerror(errno), "write %s", path);
 	return false;
+}
+
+static bool record_address(const char *address, const char *interface)
+{
+	char text[128];
+
+	snprintf(text, sizeof(text), "node-ip: '%.15s'\ninterface: '%.15s'\n", address, interface);
+	return write_text(K3S_RUNNING_ADDRESS, text);
 }
 
 static bool tunnel_ends_at_virtual_ip(void)
@@ -94,7 +104,7 @@ static bool supply_address(void)
 	if (text[0])
 		printf("There is no default route, so k3s uses %s on %s.\n", chosen.address,
 		       chosen.interface);
-	return write_text(K3S_RUNNING_ADDRESS, node_ip) &&
+	return record_address(address, chosen.interface) &&
 	       (!text[0] || write_text(K3S_OFFLINE_DROP_IN, text));
 }
 
@@ -121,36 +131,71 @@ static bool restart(const char *unit)
 	return false;
 }
 
+static uint64_t uptime_s(void)
+{
+	return (uint64_t)(clock_now_ns(&clock_system) / NS_PER_SECOND);
+}
+
+static bool postpone(const char *path, unsigned delay_s)
+{
+	char text[32];
+
+	snprintf(text, sizeof(text), "%" PRIu64 "\n", uptime_s() + delay_s);
+	return write_text(path, text);
+}
+
+static bool is_postponed(const char *path)
+{
+	return uptime_s() < small_file_number(path, "", 0);
+}
+
 /* flannel can see the virtual IP in the moment before keepalived's script marks it.  The restart of
  * keepalived also puts the machine's own address first, which flannel before 0.28 chooses. */
 static bool repair_tunnel(void)
 {
-	const uint64_t now_s = (uint64_t)(clock_now_ns(&clock_system) / NS_PER_SECOND);
-	char next[32];
-
-	if (now_s < small_file_number(NEXT_TUNNEL_REPAIR, "", 0))
+	if (is_postponed(NEXT_TUNNEL_REPAIR) || !upkeep_may_restart(true))
 		return true;
-	snprintf(next, sizeof(next), "%" PRIu64 "\n", now_s + TUNNEL_REPAIR_PAUSE_S);
 	syslog(LOG_NOTICE, "restarting keepalived and k3s: the Pod tunnel ends at the virtual IP");
-	return write_text(NEXT_TUNNEL_REPAIR, next) && restart("keepalived") && restart("k3s");
+	return postpone(NEXT_TUNNEL_REPAIR, TUNNEL_REPAIR_PAUSE_S) && restart("keepalived") &&
+	       restart("k3s");
 }
 
-static bool repair(void)
+/* A short outage of the LAN must not move the Node to another interface, where it would stay. */
+static bool repair_address(const char *lost)
 {
-	char lost[HOST_VALUE_BYTES];
-	struct k3s_address next;
+	const struct k3s_address next = k3s_address_choose();
+	char interface[HOST_VALUE_BYTES] = "";
 
-	/* k3s is stopped, or `kedge setup k3s` has not configured it to run prepare(). */
-	if (access(K3S_RUNNING_ADDRESS, F_OK))
-		return true;
-	if (!k3s_has_lost_address(lost))
-		return !tunnel_ends_at_virtual_ip() || repair_tunnel();
-	next = k3s_address_choose();
 	if (!next.address[0] || !strcmp(next.address, lost))
+		return true;
+	if (access(NEXT_MOVE, F_OK) && !postpone(NEXT_MOVE, MOVE_DELAY_S))
+		return false;
+	(void)host_setting_find(K3S_RUNNING_ADDRESS, "interface", interface);
+	if ((strcmp(interface, next.interface) != 0 && is_postponed(NEXT_MOVE)) ||
+	    !upkeep_may_restart(false))
 		return true;
 	syslog(LOG_NOTICE, "restarting k3s: its address has changed from %s to %s", lost,
 	       next.address);
 	return restart("k3s");
+}
+
+static bool repair(void)
+{
+	char address[HOST_VALUE_BYTES] = "";
+
+	/* k3s is stopped, or `kedge setup k3s` has not configured it to run prepare(). */
+	if (access(K3S_RUNNING_ADDRESS, F_OK))
+		return true;
+	if (k3s_has_lost_address(address))
+		return repair_address(address);
+	unlink(NEXT_MOVE);
+	/* The address can arrive after prepare(), but before k3s looks for it. */
+	if (!address[0]) {
+		const struct k3s_address late = k3s_address_choose();
+
+		return record_address(late.address, late.interface);
+	}
+	return !tunnel_ends_at_virtual_ip() || repair_tunnel();
 }
 
 int k3s_network_run(const struct invocation *call)

@@ -144,8 +144,9 @@ static void take_survey(const struct k3s_server *k3s, const struct machine_surve
 		if (object_json_is(json_array_get(problems, i), "alert",
 				   problem_kinds[PROBLEM_CLOCK_WRONG].name))
 			add_obstacle(facts, OBSTACLE_CHANGE, "the clock is wrong");
-	if (pair &&
-	    (!object_json_is(pair, "replication", "in sync") || count_ready_servers(k3s) < 2))
+	facts->lacks_peer = pair && (!object_json_is(pair, "replication", "in sync") ||
+				     count_ready_servers(k3s) < 2);
+	if (facts->lacks_peer)
 		add_obstacle(facts, OBSTACLE_NO_FAILOVER, "the other machine is not ready");
 }
 
@@ -167,6 +168,22 @@ static void check_machine(const struct k3s_server *k3s, struct renewal_facts *fa
 	check_inputs(facts);
 	findings_fini(&findings);
 	config_fini(&config);
+}
+
+bool upkeep_may_restart(bool needs_peer)
+{
+	const struct k3s_server k3s = k3s_server_of("k3s");
+	struct renewal_facts facts = {0};
+
+	signal(SIGPIPE, SIG_IGN);
+	check_machine(&k3s, &facts);
+	if (needs_peer && facts.lacks_peer)
+		add_obstacle(&facts, OBSTACLE_CANNOT_START, "the other machine is not ready");
+	if (!facts.obstacles[OBSTACLE_CANNOT_START][0])
+		return true;
+	plain_line(stdout, "kedge does not restart k3s, because %s.",
+		   facts.obstacles[OBSTACLE_CANNOT_START]);
+	return false;
 }
 
 /* --- outcomes --------------------------------------------------------------------------------- */

@@ -27,6 +27,7 @@ struct renewal_facts {
 	int64_t restarted_s;				/* the last restart for a renewal, or 0 */
 	int64_t expiry_s;				/* of the first certificate that is due */
 	char obstacles[OBSTACLE_COUNT][OBSTACLE_BYTES]; /* a cause, or "" */
+	bool lacks_peer;				/* also an OBSTACLE_NO_FAILOVER */
 };
 
 enum certificate_need { CERTIFICATE_LASTS, CERTIFICATE_IS_DUE, CERTIFICATE_WAS_NOT_RENEWED };

@@ -18,6 +18,8 @@ int k3s_renew_run(const struct invocation *call);
 bool upkeep_begin(int *ret_status);
 /* Loads the configuration of the service.  End with config_fini() in any case. */
 bool upkeep_load_config(struct config *config);
+/* Whether the checks expect k3s to start again.  If not, it prints the cause. */
+bool upkeep_may_restart(bool needs_peer);
 /* Keeps a copy of the token that k3s has written.  Older snapshots need older tokens. */
 bool upkeep_keep_server_token(const struct k3s_server *k3s);
 
