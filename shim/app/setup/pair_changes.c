@@ -75,12 +75,13 @@ bool pair_changes_plan(struct setup *setup, struct machine_plan *plan)
 
 /* --- the changes ------------------------------------------------------------------------------ */
 
-static bool changes_address(const struct setup *setup, const struct machine_plan *plan)
+bool pair_changes_address(const struct setup *setup, const struct machine_plan *plan)
 {
 	char stored[HOST_VALUE_BYTES];
 
 	join_addresses(plan->member.listen, stored);
-	return strcmp(stored, plan->address) != 0 || invocation_has(setup->call, "--peer-address");
+	return plan->is_member && (strcmp(stored, plan->address) != 0 ||
+				   invocation_has(setup->call, "--peer-address"));
 }
 
 static bool changes_witness(const struct setup *setup, const struct member_record *member)
@@ -121,7 +122,7 @@ bool pair_changes_begin(struct setup *setup, const struct machine_plan *plan)
 
 	if (!plan->is_member)
 		return true;
-	if (changes_address(setup, plan)) {
+	if (pair_changes_address(setup, plan)) {
 		setup_say(setup, SETUP_CHANGES,
 			  "Update the pair's addresses, with this machine at %s.", plan->address);
 		if (!run_with_retries(setup, &set_address))
@@ -149,7 +150,7 @@ bool pair_changes_finish(struct setup *setup, const struct machine_plan *plan)
 	if (!plan->is_member)
 		return true;
 	(void)pair_state_read(setup->config.data_dir, &now);
-	if (!changes_address(setup, plan) && !changes_witness(setup, &now) &&
+	if (!pair_changes_address(setup, plan) && !changes_witness(setup, &now) &&
 	    !changes_policy(setup, &now))
 		return true;
 	if (!setup->token && !pair_steps_await_peer(setup, PEER_TIMEOUT))

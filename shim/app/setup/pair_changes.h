@@ -10,6 +10,8 @@
 
 /* Chooses this machine's addresses and the policy, also for a new pair. */
 bool pair_changes_plan(struct setup *setup, struct machine_plan *plan);
+/* Whether this run gives a member a new address for itself or its peer. */
+bool pair_changes_address(const struct setup *setup, const struct machine_plan *plan);
 /* Makes the changes that need no peer.  kedge must be running. */
 bool pair_changes_begin(struct setup *setup, const struct machine_plan *plan);
 /* Makes the other changes.  keepalived must be running, because the members may need the virtual IP

@@ -66,6 +66,9 @@ static bool await_hub(struct setup *setup, const struct machine_plan *plan)
 
 	if (!plan->hub_token.size)
 		return true;
+	/* The token was not needed, and a pair that is being repaired may have no leader yet. */
+	if (setup->site[0] && !plan->replaces_site && pair_changes_address(setup, plan))
+		return true;
 	if (kedge_step_await(setup, &status, judge_sync))
 		return k3s_token_verify(setup, plan);
 	if (setup->site[0])

@@ -9,7 +9,8 @@
 written=0
 set_up() { on "$1" kedge setup k3s --virtual-ip "$VIRTUAL_IP" "${@:2}"; } # NAME FLAG...
 form_pair() {
-	set_up first "$(site_token add berlin)" --policy available --output json | jq -ern input.token >"$work/token" &&
+	hub_token=$(site_token add berlin) || return
+	set_up first "$hub_token" --policy available --output json | jq -ern input.token >"$work/token" &&
 		on second kedge setup k3s - <"$work/token"
 }
 status_holds() { on "$1" kedge pair status --output json | holds "$2"; } # NAME CONDITION
@@ -21,7 +22,12 @@ datastore() { # NAME METHOD REQUEST
 write() { datastore "$1" put "{\"key\": \"$(printf w%s $written | base64)\"}" && written=$((written + 1)); }
 has_writes() { datastore "$1" range '{"key": "dw==", "range_end": "eA=="}' | holds ".count == \"$written\""; }
 boot_all() { for name; do boot "$name" || return; done; }
-power_cut() { for name; do flush "$name" || return; done && cut_power "$@"; }
+# On a busy host, a member could otherwise take over between the loss of its network and that of its power.
+power_cut() {
+	for name; do flush "$name" || return; done
+	[ $# -gt 1 ] || on "$1" systemctl kill --signal STOP kedge || return
+	cut_power "$@"
+}
 new_router() { power_cut "${@:2}" && renumber "$1" && boot_all "${@:2}"; } # SUBNET NAME...
 start_witness() {
 	machine witness "$1" && on witness systemctl enable --now kedge-witness &&
@@ -93,5 +99,9 @@ await "the first one accepts a write that the second lacks" write first || retur
 verify "the power fails" power_cut first witness || return
 verify "only the second machine starts" boot second || return
 await "it accepts a write without peer, witness and uplink" write second || return
+verify "the router is replaced while both members lead" new_router 10.5.0 second || return
 verify "the first machine returns" boot first || return
+await "it accepts a write too" write first
+verify "the original command is repeated, with the hub's token" set_up first "$hub_token" || return
+verify "the set-up is repeated on the other machine" set_up second || return
 check_pair
