@@ -15,7 +15,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import eventually, require  # noqa: E402
 from machines import (KEDGE, PREFIX, TWIN, Etcd, Hub, Member, alerts, old_program, run_all, start_hub,  # noqa: E402
-                      status)
+                      status, values)
 
 OLD_KEY_VALID, REFUSED = "KedgeOldKeyValid", "KedgeSiteRefused"
 
@@ -40,7 +40,7 @@ def reports(member, alert):
 def syncs(member, hub, store=None):
     key = PREFIX + secrets.token_hex(4)
     member.put(key)
-    eventually(f"a write of {member.directory.name} reaches the hub", lambda: TWIN + key in (store or hub).keys())
+    eventually(f"a write of {member.directory.name} reaches the hub", lambda: values(store or hub, TWIN + key))
 
 
 def has_new_key(member, hub, *former, store=None):
@@ -158,7 +158,7 @@ def no_vote(site):
     hub.start()
     old.start()
     eventually("the former member warns", lambda: "another one has replaced it" in str(old.status()))
-    old.keeps_waiting(15)
+    old.keeps_waiting(80)  # Without an answer, it would lead after 60 s.
 
 
 def twice(site):
