@@ -128,14 +128,15 @@ enum err site_keys_add(const char *data_dir, bool needs_admission,
 
 /* --- requests --------------------------------------------------------------------------------- */
 
-enum err site_keys_request(const struct site_keys *keys, size_t index, struct buffer *request,
-			   char problem[ENROL_PROBLEM_BYTES])
+enum err site_keys_request(const struct site_keys *keys, size_t wanted, size_t attempt,
+			   struct buffer *request, char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer csr = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX), endorsements = csr;
 	struct enrol_request message = {.name = bytes_of_string(keys->about.name)};
+	size_t index = attempt <= wanted ? wanted - attempt : attempt;
 	bool ok = request_make(keys->list[index], keys->about.name, &csr);
 
-	for (size_t i = 0; ok && i < index; i++)
+	for (size_t i = 0; ok && !attempt && i < index; i++)
 		ok = endorsement_make(keys->list[i], buffer_bytes(&csr), &endorsements);
 	message.csr = buffer_bytes(&csr);
 	message.endorsements = buffer_bytes(&endorsements);

@@ -42,9 +42,11 @@ static inline bool site_keys_is_pending(const struct site_keys *keys)
 /* Stores a new key durably.  It does nothing if the directory belongs to no site. */
 enum err site_keys_add(const char *data_dir, bool needs_admission,
 		       char problem[ENROL_PROBLEM_BYTES]);
-/* Appends the request for a certificate of the key with this index. */
-enum err site_keys_request(const struct site_keys *keys, size_t index, struct buffer *request,
-			   char problem[ENROL_PROBLEM_BYTES]);
+/* Appends a request for a certificate.  Attempt 0 is for the key with the index `wanted`, and the
+ * other attempts below keys->count are for the other keys, in case the hub lists one of them.  Only
+ * attempt 0 is endorsed, so no other can change the hub's list. */
+enum err site_keys_request(const struct site_keys *keys, size_t wanted, size_t attempt,
+			   struct buffer *request, char problem[ENROL_PROBLEM_BYTES]);
 
 /* Records whether the other member runs a release that does not read the keys. */
 void site_keys_note_peer(const char *data_dir, bool is_old);

@@ -94,10 +94,8 @@ enum err key_change_requests(struct sync_daemon *daemon, struct renewal_requests
 	} else {
 		size_t first = change->asked_for_newest ? keys.count - 1 : keys.current;
 
-		/* The older keys come next, because only a newer key can change the hub's list. */
 		for (size_t i = 0; !e && i < keys.count; i++)
-			e = site_keys_request(&keys, i <= first ? first - i : i,
-					      next_request(requests), problem);
+			e = site_keys_request(&keys, first, i, next_request(requests), problem);
 	}
 	site_keys_fini(&keys);
 	return e;

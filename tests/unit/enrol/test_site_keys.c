@@ -64,7 +64,7 @@ static enum err send_request(void)
 static enum err ask(size_t index)
 {
 	request.size = 0;
-	assert_int_equal(site_keys_request(&keys, index, &request, rig.problem), ERR_OK);
+	assert_int_equal(site_keys_request(&keys, index, 0, &request, rig.problem), ERR_OK);
 	return send_request();
 }
 
@@ -112,6 +112,18 @@ static void lost_replies_and_another_replacement_lock_nobody_out(void **state)
 	renew(2);
 }
 
+static void a_later_attempt_changes_no_key_but_repairs_a_lost_reply(void **state)
+{
+	(void)state;
+	add_key();
+	for (int has_changed = 0; has_changed <= 1; has_changed++) {
+		request.size = 0;
+		assert_int_equal(site_keys_request(&keys, 0, 1, &request, rig.problem), ERR_OK);
+		assert_int_equal(send_request(), has_changed ? ERR_OK : ERR_MEMBER_NOT_FOUND);
+		assert_int_equal(ask(1), ERR_OK);
+	}
+}
+
 static void a_full_file_keeps_the_key_in_use(void **state)
 {
 	(void)state;
@@ -132,7 +144,7 @@ static void an_endorsement_is_valid_for_one_request(void **state)
 	(void)state;
 	add_key();
 	add_key();
-	assert_int_equal(site_keys_request(&keys, 1, &first, rig.problem), ERR_OK);
+	assert_int_equal(site_keys_request(&keys, 1, 0, &first, rig.problem), ERR_OK);
 	assert_int_equal(enrol_request_decode(buffer_bytes(&first), &message), ERR_OK);
 	assert_true(request_make(keys.list[2], "shop", &csr));
 	message.csr = buffer_bytes(&csr);
@@ -216,6 +228,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(the_old_key_is_valid_until_the_new_one_is_used_a_year_later),
 		TEST(lost_replies_and_another_replacement_lock_nobody_out),
+		TEST(a_later_attempt_changes_no_key_but_repairs_a_lost_reply),
 		TEST(a_full_file_keeps_the_key_in_use),
 		TEST(an_endorsement_is_valid_for_one_request),
 		TEST(a_removed_site_gets_no_new_key_but_keeps_its_vote),
