@@ -181,6 +181,8 @@ static void build_holders(struct holder_survey *survey, json_t *groups, uint32_t
 static void judge_holders(struct holder_survey *survey)
 {
 	json_t *nodes = read_objects(survey, BYTES_LITERAL("minions/")), *holders = survey->holders;
+	const struct receipt_images *images = &survey->slot->receipt.images;
+	bool is_rollback = survey->set == images->previous && survey->set != images->running;
 	struct workspace *work = survey->work;
 
 	for (void *at = json_object_iter(holders); at; at = json_object_iter_next(holders, at)) {
@@ -192,7 +194,7 @@ static void judge_holders(struct holder_survey *survey)
 					       BYTES_LITERAL("-")));
 
 		survey->lacks_holders |= !kv.mod_revision;
-		image_nodes_judge(&(struct holder_facts){wanted, stored, pods, nodes},
+		image_nodes_judge(&(struct holder_facts){wanted, stored, pods, nodes, is_rollback},
 				  &survey->verdict);
 		json_decref(pods);
 		json_decref(stored);

@@ -52,6 +52,13 @@ static bool is_same(const struct receipt_images *a, const struct receipt_images 
 	       !strcmp(a->download, b->download);
 }
 
+static void begin_download(struct receipt_images *images, const struct holder_survey *survey)
+{
+	if (strcmp(images->download, survey->goal_name) != 0)
+		images->download_ms = survey->delivery->now_ms;
+	TEXT_SET(images->download, survey->goal_name);
+}
+
 /* The images of a revision that never became ready do not displace those for its rollback. */
 static void finish_download(struct receipt_images *images, const struct holder_survey *survey)
 {
@@ -93,9 +100,7 @@ static void plan_download(const struct holder_survey *survey, bool switches, str
 
 	holders_create(survey, &plan->txn);
 	if (must_download(survey, switches)) {
-		if (plan->txn.put_count || strcmp(images->download, survey->goal_name) != 0)
-			images->download_ms = survey->delivery->now_ms;
-		TEXT_SET(images->download, survey->goal_name);
+		begin_download(images, survey);
 	} else if (!switches) {
 		finish_download(images, survey);
 		if (is_good(survey->slot))
@@ -104,6 +109,23 @@ static void plan_download(const struct holder_survey *survey, bool switches, str
 	/* Before a switch, the running set may still need a holder that the goal replaces. */
 	if (!switches || must_download(survey, switches))
 		holders_prune(survey, images, &plan->txn);
+}
+
+/* spec.images came together with a new revision.  The site does not wait for the holders of the
+ * running one, whose images may have left the registry. */
+static void plan_first_set(const struct holder_survey *next, struct site_plan *plan)
+{
+	struct site_delivery delivery = *next->delivery;
+	struct holder_survey survey = {next->controller, next->work, next->slot, &delivery,
+				       .goal = delivery.base};
+
+	delivery.target = delivery.base;
+	holders_survey(&survey);
+	holders_create(&survey, &plan->txn);
+	begin_download(&plan->receipt.images, next);
+	if (!plan->txn.put_count)
+		plan->receipt.images.running = survey.set;
+	holders_fini(&survey);
 }
 
 /* The record goes last, because nothing looks for holders without it. */
@@ -130,10 +152,13 @@ static enum image_gate plan_holders(struct holder_survey *survey, struct site_sl
 
 	plan->receipt = slot->receipt;
 	holders_survey(survey);
-	if (survey->goal)
-		plan_download(survey, switches, plan);
-	else
+	if (!survey->goal)
 		plan_removal(survey, plan);
+	else if (switches && slot->receipt.sequence && !slot->receipt.images.running &&
+		 slot->fields == slot->receipt.fields)
+		plan_first_set(survey, plan);
+	else
+		plan_download(survey, switches, plan);
 	forget_findings(slot);
 	if (control_excuse_size(survey->controller) || survey->controller->has_failed ||
 	    survey->work->failed) {
@@ -176,8 +201,10 @@ enum image_gate control_gate_images(struct fleet_controller *controller, struct 
 	gate = plan_holders(&survey, slot, true, plan);
 	if (gate == GATE_OPEN && survey.goal && !delivery->is_intermediate)
 		finish_download(&delivery->receipt.images, &survey);
-	else if (gate == GATE_OPEN && survey.goal)
-		TEXT_SET(delivery->receipt.images.download, goal);
+	if (gate == GATE_OPEN && survey.goal && delivery->is_intermediate) {
+		begin_download(&delivery->receipt.images, &survey);
+		delivery->receipt.images.download_ms = delivery->now_ms; /* for the next step */
+	}
 	holders_fini(&survey);
 	return gate;
 }
@@ -254,7 +281,7 @@ enum download_state control_download_state(const struct site_slot *slot, int64_t
 {
 	const struct receipt_images *images = &slot->receipt.images;
 
-	if (!slot->images.is_pending || slot->images.needs_write)
+	if (!slot->images.is_pending || strcmp(images->download, find_goal(slot).revision) != 0)
 		return DOWNLOAD_NONE;
 	if (strcmp(images->download, slot->placement->rollout.current) != 0)
 		return DOWNLOAD_RUNNING;

@@ -251,8 +251,14 @@ static void add_images(struct fleet_controller *controller, struct tracked_place
 	const char *warning = control_image_warning(controller, placement);
 	json_int_t downloading = 0;
 
-	for (size_t i = 0; i < placement->spec.stage_count; i++)
-		downloading += placement->situation.counts[i].states[DELIVERY_DOWNLOADING];
+	/* The count silences an alert, so it has only the downloads that have a deadline. */
+	for (size_t i = 0; i < placement->slot_count; i++) {
+		const struct site_slot *slot = placement->slots[i];
+
+		downloading += slot->stage != PLACEMENT_NO_STAGE &&
+			       slot->state == DELIVERY_DOWNLOADING &&
+			       !strcmp(slot->receipt.images.download, placement->rollout.current);
+	}
 	if (placement->spec.images.helper)
 		json_object_set_new(status, "sitesDownloading", json_integer(downloading));
 	if (warning)

@@ -188,7 +188,8 @@ static void judge_node(const struct holder_facts *facts, const json_t *node, boo
 				    first_image(facts));
 	} else if (!has_condition(node, "DiskPressure")) {
 		judge_pod(facts, pod, name, verdict);
-	} else if (image_verdict_worsens(verdict, IMAGES_NO_SPACE)) {
+	} else if (image_verdict_worsens(verdict, facts->is_rollback ? IMAGES_HELD_BY_READY_NODES
+								     : IMAGES_NO_SPACE)) {
 		message_set(verdict->message,
 			    "Node %s has DiskPressure, and %s %s. Free disk space on it", name,
 			    facts->stored ? "has evicted the holder of" : "cannot download",
@@ -227,7 +228,7 @@ void image_nodes_judge(const struct holder_facts *facts, struct image_verdict *v
 			judge_node(facts, json_array_get(facts->nodes, i), is_counted, verdict);
 	if (!json_array_size(facts->nodes))
 		judge_without_nodes(facts, verdict);
-	else if (!ready && image_verdict_worsens(verdict, IMAGES_FAILING))
+	else if (!ready && !facts->is_rollback && image_verdict_worsens(verdict, IMAGES_FAILING))
 		message_set(verdict->message, "No node is ready to download %s",
 			    first_image(facts));
 }

@@ -11,7 +11,7 @@
 /* From the best to the worst. */
 enum image_progress {
 	IMAGES_HELD,
-	IMAGES_HELD_BY_READY_NODES, /* A node that is not ready lacks them. */
+	IMAGES_HELD_BY_READY_NODES, /* A node for which the site does not wait lacks them. */
 	IMAGES_AWAITED,
 	IMAGES_FAILING,
 	IMAGES_NO_SPACE, /* No download may begin. */
@@ -27,6 +27,7 @@ struct holder_facts {
 	const json_t *stored; /* in the twin, or NULL */
 	const json_t *pods;   /* an array of the holder's Pods */
 	const json_t *nodes;  /* an array of the site's Nodes */
+	bool is_rollback; /* The running revision may be what has filled or stopped the nodes. */
 };
 
 /* Makes the verdict worse if this holder is in a worse state. */

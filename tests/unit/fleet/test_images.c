@@ -566,6 +566,63 @@ static void the_status_warns_of_pods_that_need_a_registry(void **state)
 	assert_string_equal(status("imageWarning"), "");
 }
 
+static void a_rollback_does_not_wait_for_a_full_node(void **state)
+{
+	(void)state;
+	release("app:3", "");
+	nodes = "a";
+	put_pod(find("daemonsets", "app:1").kvs->value, 'b', "'phase':'Failed'");
+	put_node("b", FULL, "");
+	release("app:1", "");
+	assert_true(runs("app:1"));
+	assert_problem("Node b has DiskPressure");
+}
+
+static void the_running_images_are_held_if_the_setting_comes_with_a_release(void **state)
+{
+	(void)state;
+	set_images(NULL);
+	nodes = "a";
+	put_placement("shop", TEXT(IMAGES, ""));
+	release("app:3", "");
+	assert_true(runs("app:1") && holders("app:1"));
+	missing = "app:1";
+	nodes = "ab";
+	pass(SETTLE_S);
+	assert_true(runs("app:3") && holders("app:1"));
+}
+
+static void a_deleted_holder_does_not_extend_the_deadline(void **state)
+{
+	(void)state;
+	release("app:2", "");
+	for (int i = 0; i < 3; i++) {
+		hub_put((const char *)find("daemonsets", "app:2").kvs->key.data, NO_OBJECT);
+		pass(SETTLE_S);
+	}
+	assert_string_equal(status("phase"), "Halted");
+}
+
+static void the_download_of_an_earlier_revision_halts_nothing(void **state)
+{
+	(void)state;
+	put_placement(
+		"shop",
+		TEXT(IMAGES ",'stages':[{'name':'all','minReady':0,'approval':'Manual'}]", ""));
+	connect_berlin(false);
+	release("app:2", "");
+	assert_true(approve());
+	pass(2);
+	release("app:3", "");
+	connect_berlin(true);
+	pass(LATE_S);
+	assert_problem("app:2");
+	assert_string_equal(status("sitesDownloading"), "0");
+	assert_true(approve());
+	pass(SETTLE_S);
+	assert_true(runs("app:3"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -596,6 +653,14 @@ int main(void)
 		cmocka_unit_test_setup(only_a_removal_deletes_the_holders_of_a_placement,
 				       begin_running),
 		cmocka_unit_test_setup(the_status_warns_of_pods_that_need_a_registry,
+				       begin_running),
+		cmocka_unit_test_setup(a_rollback_does_not_wait_for_a_full_node, begin_running),
+		cmocka_unit_test_setup(
+			the_running_images_are_held_if_the_setting_comes_with_a_release,
+			begin_running),
+		cmocka_unit_test_setup(a_deleted_holder_does_not_extend_the_deadline,
+				       begin_running),
+		cmocka_unit_test_setup(the_download_of_an_earlier_revision_halts_nothing,
 				       begin_running),
 	};
 
