@@ -29,7 +29,7 @@ use_secret() { # NAME
 }
 
 # The Placement is paused so that a slow kubectl cannot split one release into two revisions.
-release() { # VERSION SECRET
+roll_out() { # VERSION SECRET
 	fleet patch placement shop --type merge --patch '{"spec": {"paused": true}}' && use_secret "$2" && apply <<-EOT &&
 		apiVersion: apps/v1
 		kind: Deployment
@@ -95,11 +95,11 @@ verify "the fleet API server starts" on hub kedge setup hub --address "$HUB_ADDR
 await "the Placement is created" create_placement || return
 
 verify "the registry gets version 1" push_image $TILL:1 no-shell || return
-verify "version 1 is released" release 1 old || return
+verify "version 1 is released" roll_out 1 old || return
 await "the shop runs it" runs 1 || return
 verify "the idle machine has its image" has_image first $TILL:1
 
-verify "version 2 is released with another pull secret, and without its image" release 2 new || return
+verify "version 2 is released with another pull secret, and without its image" roll_out 2 new || return
 await "the status names the node and the image" site_is Blocked "Node (first|second) cannot pull the image $TILL:2" || return
 verify "the shop keeps version 1" prints $TILL:1 till_image
 verify "the application answers" serves "$VIRTUAL_IP:30080"
@@ -119,12 +119,12 @@ await "the pair is in sync" pair_in_sync first || return
 verify "the registry fails" registry down || return
 verify "the second machine fails" cut_power second || return
 await "the application moves without the registry" serves "$VIRTUAL_IP:30080" || return
-verify "version 1 is released again" release 1 old || return
+verify "version 1 is released again" roll_out 1 old || return
 await "the shop rolls back without the registry" runs 1 || return
 
 verify "the registry returns" registry up || return
 verify "it gets version 3" push_image $TILL:3 no-shell || return
-verify "version 3 is released" release 3 new || return
+verify "version 3 is released" roll_out 3 new || return
 await "the dead machine does not block it" runs 3 || return
 verify "the status names that machine" site_is Ready "Node second is not ready"
 verify "spec.images is removed" set_images null
