@@ -308,6 +308,9 @@ def join(second, first, token):
     check("the k3s token is private", second.sh(f"stat -c %a {K3S_TOKEN}") == "600\n")
     check("the second machine needs no change", second.setup("k3s -", token)["changes"] == [])
     check("a complete pair prints no token", "token" not in first.setup("k3s"))
+
+
+def change_policy(second, first):
     check("the second machine can change the policy", len(second.setup("k3s --policy safe")["changes"]) == 1)
     check("the first one has it too", json.loads(first.sh("kedge pair status --output json"))["policy"] == "safe")
 
@@ -367,6 +370,7 @@ def main():
         grow_to_a_pair(first, second, hub)
         first_token = network_settings(first, hub)
         join(second, first, first_token)
+        change_policy(second, first)
         check("the second member saves snapshots", second.saves_nightly())
         second.refuses("k3s --replace-member", "still connected")
         first.sh("systemctl stop kedge.socket kedge.service")
