@@ -115,6 +115,10 @@ def set_up_hub(hub):
     hub.refuses("hub --address 10.0.0.9:443", "below 1024")
     hub.refuses(f"{words} --service-range $'10.0.0.0/8\\nUser=root'", "needs a range")
     hub.interrupt(f"{words} --service-range 10.50.0.128/25")
+    broken = "/run/systemd/system/kedge-fleet.service.d/broken.conf"
+    hub.write(broken, "[Service]\nExecStartPre=sh -c 'echo the real cause; echo goodbye; journalctl --sync; exit 1'\n")
+    hub.fails(f"kedge setup {words}", "the real cause")
+    hub.sh(f"rm {broken}")
     hub.setup(words)
     check("a repeated run does the missed restart", json.loads(hub.sh("kedge status --output json"))["role"] == "hub")
     check("the fleet keeps its range", "10.50.0.128/25" in hub.sh("systemctl show -p Environment kedge-fleet"))

@@ -6,6 +6,7 @@
 #include "shim/app/runtime/last_failure.h"
 #include "shim/app/setup/setup.h"
 #include "shim/base/clock.h"
+#include "shim/base/plain.h"
 #include "sync/object/object_json.h"
 
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 
 #define POLL_US (100 * 1000)
 #define COMMAND_TIMEOUT_S 10
+#define LOG_BYTES_MAX 65536
 #define PATIENCE_S 45
 #define START_S_MAX 1000 /* more than kedge.service allows for a stop and a start */
 #define RESTARTS_MAX 3	 /* A member of a pair can restart on purpose. */
@@ -41,18 +43,24 @@ static enum start judge(const json_t *unit, int64_t waited_s)
 	return START_ENDED;
 }
 
-/* The last line that the service itself has logged is usually its fatal error. */
-static void read_last_line(const char *unit, char line[PROBLEM_BYTES])
+/* The last lines that the service itself has logged include its fatal error. */
+static void print_log(const char *unit)
 {
 	char match[128];
-	const char *const words[] = {"journalctl", "--quiet",	   "--since=-2min", "--reverse",
-				     "--lines=1",  "--output=cat", match,	    NULL};
-	struct buffer output = BUFFER_INIT(PROBLEM_BYTES);
+	const char *const words[] = {"journalctl", "--quiet",	   "--since=-2min",
+				     "--lines=12", "--output=cat", match,
+				     NULL};
+	struct buffer output = BUFFER_INIT(LOG_BYTES_MAX);
 
 	snprintf(match, sizeof(match), "_SYSTEMD_UNIT=%s.service", unit);
-	if (!bounded_command(COMMAND_TIMEOUT_S, words, &output) && output.size)
-		snprintf(line, PROBLEM_BYTES, "%.*s", (int)output.size - 1,
-			 (const char *)buffer_bytes(&output).data);
+	if (!bounded_command(COMMAND_TIMEOUT_S, words, &output) && output.size &&
+	    buffer_append(&output, bytes_of("", 1))) {
+		char *rest = (char *)output.data + BUFFER_HEADROOM;
+
+		fputs("Its log ends with:\n", stderr);
+		while (rest && rest[0])
+			plain_line(stderr, "  %s", strsep(&rest, "\n"));
+	}
 	buffer_fini(&output);
 }
 
@@ -63,10 +71,11 @@ static bool report_failure(const char *unit, enum start start)
 
 	if (!strcmp(unit, "kedge") && start != START_INVALID)
 		last_failure_load("/run/kedge", cause);
+	setup_fail("%s does not start%s%s. For details, run `journalctl -u %s`", unit,
+		   cause[0] ? ": " : "", cause, unit);
 	if (!cause[0])
-		read_last_line(unit, cause);
-	return setup_fail("%s does not start%s%s. For details, run `journalctl -u %s`", unit,
-			  cause[0] ? ": " : "", cause, unit);
+		print_log(unit);
+	return false;
 }
 
 static enum start await_start(const char *unit)
