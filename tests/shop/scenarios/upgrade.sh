@@ -13,7 +13,7 @@ old_machine() {
 }
 old_pair() {
 	start_hub && old_machine first 10.0.0.1 && old_machine second 10.0.0.2 &&
-		site_token add berlin | on first kedge setup k3s - --virtual-ip "$VIRTUAL_IP" --output json | jq -er .token |
+		site_token add berlin | on first kedge setup k3s - --virtual-ip "$VIRTUAL_IP" --output json | jq -ern input.token |
 		on second sh -c 'cat >token && kedge setup k3s - <token' && start_k3s first && start_k3s second
 }
 settings() {
