@@ -19,6 +19,8 @@ deliver() {
 	EOT
 }
 has_everything() {
+	# One slow answer of the API server can have moved the virtual IP.
+	has_virtual_ip "$1" || on "$(other "$1")" systemctl restart keepalived
 	prints "$1" nodes_of 'till|stock|coredns' && prints "$1" lease_holders && leads "$1" && has_virtual_ip "$1"
 }
 
