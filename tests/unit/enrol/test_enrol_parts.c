@@ -310,8 +310,10 @@ static void test_a_list_that_was_edited_wrongly_names_the_line(void **state)
 static void test_messages_come_back(void **state)
 {
 	uint8_t proof[PROOF_BYTES] = {1};
-	struct enrol_request request = {BYTES_LITERAL("berlin"), BYTES_LITERAL("csr"),
-					bytes_of(proof, sizeof(proof))},
+	struct enrol_request request = {BYTES_LITERAL("berlin"),
+					BYTES_LITERAL("csr"),
+					bytes_of(proof, sizeof(proof)),
+					{0}},
 			     request_back;
 	struct enrol_answer answer = {.certificate = BYTES_LITERAL("certificate"),
 				      .ca = {BYTES_LITERAL("one"), BYTES_LITERAL("two")},
