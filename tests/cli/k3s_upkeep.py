@@ -69,6 +69,7 @@ def reinstallation(host):
     starts(host, "for the first time")
     drop_in = host.sh(f"cat {K3S}; {UNINSTALL}")
     check("the checks name the lost setting", "setting disable" in found(host))
+    host.fails("kedge setup k3s --k3s-token-file <(echo one)", "setting disable")
     host.sh(refused(host, "setting disable"))
     host.sh(refused(host, REGISTRIES))
     starts(host, "after the remedies", "one")
@@ -77,6 +78,7 @@ def reinstallation(host):
     refused(host, "database of its own")
     host.sh(f"{UNINSTALL}; rm {K3S_TOKEN}; kedge setup k3s")
     starts(host, "without its old settings after a set-up", "one")
+    check("they are kept", "traefik" in host.sh("cat /var/lib/kedge-setup/k3s-config.yaml.replaced-1"))
     host.sh(f"{UNINSTALL}; rm {K3S_TOKEN}*")
     refused(host, "lacks the token")
 

@@ -9,8 +9,10 @@
 #include "shim/app/setup/programs.h"
 #include "shim/app/setup/result_check.h"
 #include "shim/app/setup/virtual_ip_check.h"
+#include "shim/base/user_path.h"
 #include "sync/object/object_json.h"
 
+#include <errno.h>
 #include <string.h>
 
 /* The hub advises replacing the site, which would cut off the first machine of a pair. */
@@ -118,18 +120,45 @@ static bool enable_checks(struct setup *setup)
 	return true;
 }
 
+/* The set-up lets a reinstalled k3s start without its earlier settings.  A run that brings a token
+ * is not meant to decide that.  The next start of k3s would replace the only copy of them. */
+static bool settle_lost_settings(struct setup *setup, const struct machine_plan *plan)
+{
+	static const char *const copies[] = {K3S_SAVED_SETTINGS, K3S_SAVED_REGISTRIES};
+	const struct k3s_verdict verdict = k3s_guard_judge(&plan->k3s);
+
+	if (!k3s_is_guarded() || verdict.course != K3S_MUST_NOT_START ||
+	    !user_path_exists(K3S_SAVED_SETTINGS))
+		return true;
+	if (invocation_has(setup->call, "--k3s-token-file"))
+		return setup_fail("the token is accepted, but k3s must not start, because %s. To "
+				  "fix that, %s",
+				  verdict.cause, verdict.remedy);
+	for (size_t i = 0; i < sizeof(copies) / sizeof(*copies); i++) {
+		if (!user_path_exists(copies[i]))
+			continue;
+		setup_say(setup, SETUP_CHANGES,
+			  "Use the current settings of k3s, and keep the earlier ones as "
+			  "%s.replaced-N.",
+			  copies[i]);
+		if (!setup->is_dry_run && !user_path_set_aside(copies[i]))
+			return setup_fail("cannot rename %s: %s", copies[i], strerror(errno));
+	}
+	return true;
+}
+
 /* The hub comes first, so that a refused token leaves no file behind.  A pair is created after the
  * files have been written, because they may turn the leader elections of k3s on. */
 static bool apply(struct setup *setup, const struct machine_plan *plan,
 		  const struct managed_files *files)
 {
 	return join_hub(setup, plan) && pair_steps_join(setup, plan) &&
-	       k3s_token_write(setup, plan) && make_server_directory(setup, plan) &&
-	       result_note_stale_server(setup) && managed_files_write(setup, files) &&
-	       units_reload(setup) && pair_steps_create(setup, plan) &&
-	       unit_bring_up(setup, "kedge") && pair_changes_begin(setup, plan) &&
-	       k3s_network_apply(setup) && await_hub(setup, plan) &&
-	       pair_steps_finish(setup, plan) &&
+	       k3s_token_write(setup, plan) && settle_lost_settings(setup, plan) &&
+	       make_server_directory(setup, plan) && result_note_stale_server(setup) &&
+	       managed_files_write(setup, files) && units_reload(setup) &&
+	       pair_steps_create(setup, plan) && unit_bring_up(setup, "kedge") &&
+	       pair_changes_begin(setup, plan) && k3s_network_apply(setup) &&
+	       await_hub(setup, plan) && pair_steps_finish(setup, plan) &&
 	       (plan->options.virtual_ip ? unit_bring_up : unit_retire)(setup, "keepalived") &&
 	       nightly_snapshots_enable(setup) && enable_checks(setup) &&
 	       k3s_enable_renewal(setup) && pair_changes_finish(setup, plan);
