@@ -108,6 +108,15 @@ static json_t *build_container(const struct holder_request *request, json_t *nam
 			 security, "volumeMounts", "name", VOLUME, "mountPath", DIRECTORY);
 }
 
+/* containerd does not flush the files of a new image, nor the kubelet its record of the pull.  A
+ * power cut would leave them empty for good, so a container is not ready before this hook has
+ * flushed both file systems. */
+static json_t *build_flush(void)
+{
+	return json_pack("{s{s{s[sssss]}}}", "postStart", "exec", "command", PROGRAM, "sync", "-f",
+			 "/", DIRECTORY);
+}
+
 static json_t *build_sleepers(struct workspace *work, const struct holder_request *request)
 {
 	json_t *images = json_object_get(request->group, "images"), *list = json_array();
@@ -118,6 +127,7 @@ static json_t *build_sleepers(struct workspace *work, const struct holder_reques
 			json_object_iter_key(at), json_string_value(json_object_iter_value(at)),
 			json_pack("[sss]", PROGRAM, "sleep", SLEEP_S));
 
+		work->failed |= json_object_set_new(container, "lifecycle", build_flush()) != 0;
 		work->failed |= json_array_append_new(list, container) != 0;
 	}
 	return list;

@@ -219,7 +219,8 @@ void workloads_judge(const struct workload_facts *facts, struct findings *findin
 		else
 			add_note(findings, label,
 				 " without its registry, because its image is only on one machine",
-				 "set spec.images in its Placement, or import the image on the "
+				 "check that its Placement has spec.images, or import the image on "
+				 "the "
 				 "other machine");
 	}
 	if (unnamed)

@@ -39,7 +39,7 @@ verify "the application is delivered" deliver || return
 await "the rollout is complete" prints Complete fleet get placement shop --output 'jsonpath={.status.phase}' || return
 verify "the second node is uncordoned" kube first uncordon second
 await "the till answers on both machines" shop_is_whole || return
-for name in witness first second; do flush $name; done
+flush witness
 
 verify "the registry stops" registry down
 verify "the uplink fails" uplink no-route || return
