@@ -12,6 +12,10 @@ bare_machines() {
 verify "the registry has a web server under the tutorial's name" push_image nginx:1.27 no-shell || return
 verify "three bare machines boot" bare_machines || return
 run_page tutorials/shop.md || return
+for name in first second; do
+	verify "the images on $name are on its disk" omits delalloc filefrag -v \
+		"/proc/$(<"$work/machines/$name/pid")"/root/var/lib/containerd/*.overlayfs/snapshots/*/fs/bin/catatonit
+done
 verify "the last step printed the page of the application" shows 'web-[a-z0-9]+-' echo "$last_output"
 for name in first second; do
 	await "the node $name is ready" node_ready "$name" || return

@@ -409,6 +409,7 @@ static void holders_follow_templates_accounts_and_limits(void **state)
 			  "'containers':[{'image':'night','imagePullPolicy':'Never'}]}}}}}"));
 	release("app:1", ",'initContainers':[{'image':'prepare'}]");
 	assert_true(holders("'night','imagePullPolicy':'Never'") && holders("prepare"));
+	assert_true(holders("'postStart':{'exec':{'command':['/kedge-images/busybox','sync'"));
 	hub_put(BERLIN "serviceaccounts/shop/own",
 		object_of("ServiceAccount", SITE_UID, "", "'imagePullSecrets':[{'name':'local'}]"));
 	pass(SETTLE_S);
