@@ -63,7 +63,8 @@ bool virtual_ip_locate(const char *address, int router_id, struct virtual_ip *ip
 	if (!mask || !(wanted & ~mask) || !~(wanted | mask))
 		return setup_fail(
 			"the virtual IP %s is not a free address in a network of this machine. "
-			"Both machines need addresses of their own in its network",
+			"Both machines need addresses of their own in its network. If the network "
+			"has changed, pass a new address with --virtual-ip",
 			address);
 	snprintf(ip->address, sizeof(ip->address), "%s", address);
 	ip->netmask = mask;
