@@ -170,6 +170,7 @@ def check_examples(commands, recorder):
         names = [flag["name"] for flag in command["flags"]]
         ok(f"{command['name']} has an example", command["group"] or command["examples"])
         ok(f"{command['name']} has --output", "--output" in names or command["group"]
+           or command["name"].startswith("k3s ")  # systemd runs these, and they print only log lines.
            or command["name"] in ("serve", "witness", "completion", "twin", "fleet serve", "fleet init"))
         # `kedge twin` uses the flag only to find the socket for Pod access.
         asks_server = "--control-socket" in names and command["name"] != "twin"

@@ -16,7 +16,7 @@ from machines import KEDGE, PREFIX, TWIN, hub_and_site, old_program, run_all, va
 KEY = "configmaps/shop/a"
 VALUES = {"--site": "shop", "--peer": "shop", "--kind": "configmaps", "--limit": "5", "--timeout": "1s",
           "--address": "127.0.0.1:1", "--witness": "127.0.0.1:1", "--witness-token-file": "token", "--output": "json",
-          "--valid": "1m"}
+          "--valid": "1m", "--peer-address": "127.0.0.1:2", "--policy": "safe"}
 LOCATION_FLAGS = {"--data-dir", "--config-file", "--control-socket"}
 OFFLINE_FLAGS = {"--unused"}  # With these, the command only works on files.
 UNLISTED_FLAGS = {"status": "--site", "peers": "--site", "trace": "--site", "pending list": "--all"}

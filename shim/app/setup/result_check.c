@@ -160,8 +160,8 @@ static bool check_k3s_files(const struct k3s_settings *result)
 	if (strcmp(result->file, K3S_CONFIG_FILE) != 0)
 		return setup_fail(
 			"k3s reads %s, so it would ignore the settings of kedge. Move that "
-			"file to " K3S_CONFIG_FILE ", and remove --config or "
-			"K3S_CONFIG_FILE from k3s.service",
+			"file to " K3S_CONFIG_FILE
+			", and remove its path from the flags and variables of k3s.service",
 			result->file);
 	return true;
 }
