@@ -347,9 +347,7 @@ groups:
           description: "The witness knows a later epoch than the pair, or the other member's database is corrupt. Run `kedge pair status` to see the remedy."
           runbook_url: "docs/alerts.md#kedgepairfailoverblocked"
       - alert: KedgePairSettingMismatch
-        expr: >-
-          kedge_pair_setting_mismatch == 1
-          or label_replace(kedge_pair_condition{condition="address-missing"} == 1, "setting", "address", "", "")
+        expr: kedge_pair_setting_mismatch == 1 or label_replace(kedge_pair_condition{condition="address-missing"} == 1, "setting", "address", "", "")
         for: 1h
         labels: {severity: warning}
         annotations:
