@@ -73,7 +73,8 @@ class Host(Machine):
     def unchanged(self, what):
         before = self.sh(FINGERPRINT)
         yield
-        check(f"{what} changes nothing", self.sh(FINGERPRINT) == before)
+        after = self.sh(FINGERPRINT)
+        check(f"{what} changes nothing", after == before, set(after.splitlines()) ^ set(before.splitlines()))
 
     def refuses(self, words, message, token=""):
         with self.unchanged(f"the refused `{words}`"):
@@ -83,6 +84,13 @@ class Host(Machine):
         status, output = self.attempt("(echo $BASHPID >/run/setup.pid; "
                                       f"PATH=/opt/interrupt:$PATH exec kedge setup {words}); exit $?", token)
         check(f"`{words}` is killed before its restart", status == 137, output)
+
+    def await_invitation(self):
+        """After a new invitation, kedge restarts and changes the site's key in the background."""
+        def has_ended():
+            log = self.sh("journalctl -u kedge -o cat").split('"replace --output')[-1]
+            return "ready to serve" in log and "the site has a new key, and" in log
+        check("the invitation takes effect", happens(has_ended))
 
     def saves_nightly(self):
         return self.attempt(f"systemctl is-enabled {TIMER} && systemctl is-active {TIMER}")[0] == 0
@@ -253,6 +261,7 @@ def grow_to_a_pair(first, second, hub):
     first.interrupt(f"{PAIR} -", hub_token)
     first.sh("rm /var/lib/kedge-setup/pair-token")  # as after a kill before the token was saved
     report = first.setup(f"{PAIR} -", hub_token)
+    first.await_invitation()
     check("the report names the cost of the witness", "needs the uplink" in " ".join(report["choices"]), report)
     check("a repeated run prints the same token", first.setup("k3s")["token"] == report["token"])
     status, output = second.attempt("kedge setup k3s -", hub_token)
@@ -265,12 +274,15 @@ def grow_to_a_pair(first, second, hub):
     first.refuses("k3s -", "another site or hub", other_hub)
     first.sh("ip address flush eth0; ip address add 10.0.0.77/24 dev eth0")
     moved = first.setup("k3s")["token"]
+    first.await_invitation()
     check("k3s restarts with the new address",
           happens(lambda: first.attempt("grep 10.0.0.77 /run/kedge-k3s/address.yaml")[0] == 0))
     check("a new address needs a new token", moved != report["token"])
     check("so does a new policy", first.setup("k3s --policy available")["token"] != moved)
+    first.await_invitation()
     first.sh("ip address flush eth0; ip address add 10.0.0.1/24 dev eth0")
     report = first.setup("k3s")
+    first.await_invitation()
     first.sh("systemctl start k3s")  # waits for the restart
     check("the policy stays, and has its cost", "can run twice" in " ".join(report["choices"]), report)
 
