@@ -46,8 +46,8 @@ $(GEN)/build_id.h: FORCE
 $(OUT)/shim/metrics/version.o: $(GEN)/build_id.h
 
 # Text files that are embedded in the program.
-TEXTS := $(GEN)/sync/object/fields.inc $(GEN)/sync/kube/site.inc $(GEN)/sync/fleet/placement.inc
-$(GEN)/sync/fleet/placement.inc: sync/fleet/placement.json
+TEXTS := $(GEN)/sync/object/fields.inc $(GEN)/sync/kube/site.inc $(GEN)/sync/fleet/records/placement.inc
+$(GEN)/sync/fleet/records/placement.inc: sync/fleet/records/placement.json
 $(GEN)/sync/object/fields.inc: sync/object/fields.txt
 $(GEN)/sync/kube/site.inc: sync/kube/site.json
 $(TEXTS): | have-dependencies
@@ -55,7 +55,7 @@ $(TEXTS): | have-dependencies
 	@xxd -i < $< > $@
 $(OUT)/sync/object/fields.o: $(GEN)/sync/object/fields.inc
 $(OUT)/sync/kube/site_definition.o: $(GEN)/sync/kube/site.inc
-$(OUT)/sync/fleet/placement_definition.o: $(GEN)/sync/fleet/placement.inc
+$(OUT)/sync/fleet/records/placement_definition.o: $(GEN)/sync/fleet/records/placement.inc
 
 # Style and script of the status page.
 PAGE_INC := $(GEN)/shim/app/status/page_css.inc $(GEN)/shim/app/status/page_js.inc

@@ -36,7 +36,7 @@ SIM_OBJ += $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/pair/*.c))
 # The fleet simulator has its own build of the controller, in which the mistakes of sync/fleet/mistakes.h exist.
 FLEET_SIM := $(OUT)/tests/sim/fleet/sim
 FLEET_SIM_OBJ := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/fleet/*.c) tests/sim/quiet.c) \
-	$(patsubst %.c,$(OUT)/fleet/%.o,$(filter-out %/placement_definition.c,$(wildcard sync/fleet/*.c)))
+	$(patsubst %.c,$(OUT)/fleet/%.o,$(filter-out %/placement_definition.c,$(wildcard sync/fleet/*.c sync/fleet/*/*.c)))
 FUZZERS := $(patsubst %.c,$(OUT)/%,$(wildcard tests/fuzz/fuzz_*.c))
 
 .PHONY: unit-programs test-programs

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/commands.h"
 
-#include "sync/fleet/control.h"
-#include "sync/fleet/object_kind.h"
+#include "sync/fleet/control/control.h"
+#include "sync/fleet/objects/object_kind.h"
 
 #include <stdlib.h>
 

@@ -8,7 +8,7 @@
 #define SYNC_FLEET_COMMANDS_H
 
 #include "sync/fleet/controller.h"
-#include "sync/fleet/receipt.h"
+#include "sync/fleet/records/receipt.h"
 
 /* An array with the status of one Placement, or of all if `name` is NULL.  Each element also has
  * `name`, and `upToDate`, which is false until the status reflects the present objects and spec. */

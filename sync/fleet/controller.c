@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/controller.h"
 
-#include "sync/fleet/control_adoption.h"
+#include "sync/fleet/control/control_adoption.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "sync/engine/key_report.h"
 #include "sync/engine/peer/twin_state.h"
 #include "sync/fleet/mistakes.h"
-#include "sync/fleet/receipt.h"
+#include "sync/fleet/records/receipt.h"
 
 #define RECEIPTS "/registry/" RECEIPT_KEYS
 #define RECEIPTS_END BYTES_LITERAL(RECEIPTS "\xff")

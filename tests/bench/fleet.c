@@ -19,7 +19,7 @@
  *                    by the monotonic clock: "count N p50_ms N p99_ms N max_ms N" */
 #include "tests/bench/fleet.h"
 #include "shim/base/clock.h"
-#include "sync/fleet/stored.h"
+#include "sync/fleet/edit/stored.h"
 #include "sync/host/site.h"
 #include "sync/link/internal.h"
 #include "sync/message/delta.h"

@@ -11,12 +11,12 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "api/reader.h"
-#include "sync/fleet/object_merge.h"
-#include "sync/fleet/object_update.h"
-#include "sync/fleet/receipt.h"
-#include "sync/fleet/site_fields.h"
-#include "sync/fleet/site_values.h"
-#include "sync/fleet/status_copy.h"
+#include "sync/fleet/edit/status_copy.h"
+#include "sync/fleet/merge/object_merge.h"
+#include "sync/fleet/merge/object_update.h"
+#include "sync/fleet/plan/site_fields.h"
+#include "sync/fleet/plan/site_values.h"
+#include "sync/fleet/records/receipt.h"
 
 #define TTL "ttlSecondsAfterFinished"
 

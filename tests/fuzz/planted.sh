@@ -40,7 +40,7 @@ gateway@api/json_write.c@s/ \&\& c != '"'//@a quotation mark in a string is not 
 jwt@shim/auth/jwt_key.c@s/(own, signature.data, size)/(own + 1, signature.data + 1, size - 1)/@the first byte of a signature is not compared
 kubelet@shim/app/twin/kubelet_http.c@s/ || memchr(head.data, 0, head.size)//@a request may contain a NUL
 query@sync/query/json_print.c@s/ text\[simple\] != '"' \&\&//@a quotation mark in a string is not escaped
-fleet@sync/fleet/object_merge.c@s/if (request->may_recreate || /if (true || /@a database is recreated without approval
+fleet@sync/fleet/merge/object_merge.c@s/if (request->may_recreate || /if (true || /@a database is recreated without approval
 transfer@sync/engine/peer/transfer_receive.c@s/segment->reused.data + at/segment->reused.data/@the first chunk that was kept stands for all others
 TABLE
 }

@@ -4,7 +4,7 @@
 #include "shim/base/plural.h"
 #include "shim/base/problem_table.h"
 #include "shim/base/slice.h"
-#include "sync/fleet/image_groups.h"
+#include "sync/fleet/images/image_groups.h"
 #include "sync/object/object_json.h"
 
 #include <ctype.h>

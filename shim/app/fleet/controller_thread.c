@@ -11,7 +11,7 @@
 #include "shim/base/log.h"
 #include "sync/etcd/watch.h"
 #include "sync/fleet/controller.h"
-#include "sync/fleet/placement.h"
+#include "sync/fleet/records/placement.h"
 
 #include <malloc.h>
 #include <stdlib.h>

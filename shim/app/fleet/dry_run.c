@@ -4,7 +4,7 @@
 #include "shim/app/fleet/dry_run.h"
 
 #include "shim/app/twin/apiserver_request.h"
-#include "sync/fleet/stored.h"
+#include "sync/fleet/edit/stored.h"
 
 #define RESPONSE_BYTES_MAX (4 * 1024 * 1024) /* an error can quote the object's values twice */
 

@@ -6,7 +6,7 @@
 #include "shim/net/loop.h"
 #include "shim/net/server.h"
 #include "sync/etcd/keys.h"
-#include "sync/fleet/stored.h"
+#include "sync/fleet/edit/stored.h"
 #include "sync/host/site_metric.h"
 
 #include <stdlib.h>

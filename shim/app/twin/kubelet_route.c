@@ -4,7 +4,7 @@
 #include "shim/app/cli/location.h"
 #include "shim/app/runtime/pod_socket.h"
 #include "sync/etcd/keys.h"
-#include "sync/fleet/stored.h"
+#include "sync/fleet/edit/stored.h"
 #include "sync/limits.h"
 
 #include <errno.h>

@@ -6,7 +6,7 @@
 #include "shim/base/exit.h"
 #include "shim/base/slice.h"
 #include "sync/etcd/keys.h"
-#include "sync/fleet/stored.h"
+#include "sync/fleet/edit/stored.h"
 #include "sync/limits.h"
 
 #include <arpa/inet.h>

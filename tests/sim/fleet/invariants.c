@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/fleet/invariants.h"
 
-#include "sync/fleet/revision.h"
+#include "sync/fleet/records/revision.h"
 #include "sync/kube/site_card.h"
 #include "tests/sim/fleet/kubelets.h"
 #include "tests/sim/fleet/local_changes.h"

@@ -2,7 +2,7 @@
 #include "tests/sim/fleet/objects.h"
 
 #include "api/reader.h"
-#include "sync/fleet/stored.h"
+#include "sync/fleet/edit/stored.h"
 #include "sync/rules/rules.h"
 
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #include "sync/engine/engine.h"
 #include "sync/fleet/controller.h"
 #include "sync/fleet/held_check.h"
-#include "sync/fleet/rollout.h"
+#include "sync/fleet/records/rollout.h"
 #include "tests/sim/chance.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/fleet/objects.h"

@@ -6,7 +6,7 @@
 #define TESTS_UNIT_FLEET_MEMORY_HUB_H
 
 #include "sync/fleet/controller.h"
-#include "sync/fleet/receipt.h"
+#include "sync/fleet/records/receipt.h"
 #include "tests/unit/fleet/objects.h"
 
 #define HUB_KEYS_MAX 2000

@@ -4,7 +4,7 @@
 #define TESTS_UNIT_FLEET_OBJECTS_H
 
 #include "shim/base/log.h"
-#include "sync/fleet/stored.h"
+#include "sync/fleet/edit/stored.h"
 #include "sync/rules/rules.h"
 
 #include <setjmp.h>

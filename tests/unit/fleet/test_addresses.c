@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The addresses of Services stay with them while sites have them. */
-#include "sync/fleet/address_pool.h"
-#include "sync/fleet/wire_edit.h"
+#include "sync/fleet/edit/address_pool.h"
+#include "sync/fleet/edit/wire_edit.h"
 #include "tests/unit/fleet/shop.h"
 #include "tests/unit/fleet/wire_objects.h"
 

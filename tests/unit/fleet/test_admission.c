@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The checks and defaults of a site's apiserver. */
-#include "sync/fleet/control_admission.h"
-#include "sync/fleet/wire_edit.h"
+#include "sync/fleet/control/control_admission.h"
+#include "sync/fleet/edit/wire_edit.h"
 #include "tests/unit/fleet/shop.h"
 #include "tests/unit/fleet/wire_objects.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_adoption.c - whole Helm releases in a Placement, and warnings about what no site gets. */
 #include "shim/base/base64.h"
-#include "sync/fleet/helm_release.h"
-#include "sync/fleet/rollout.h"
+#include "sync/fleet/helm/helm_release.h"
+#include "sync/fleet/records/rollout.h"
 #include "tests/unit/fleet/memory_hub.h"
 
 #include <zlib.h>

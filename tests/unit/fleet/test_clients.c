@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_clients.c - what Helm and Flux rely on.  tests/fleet/clients.sh runs the real programs. */
-#include "sync/fleet/revision.h"
-#include "sync/fleet/status_copy.h"
+#include "sync/fleet/edit/status_copy.h"
+#include "sync/fleet/records/revision.h"
 #include "tests/unit/fleet/memory_hub.h"
 
 #define SHOP FLEET_OBJECTS PLACEMENT_KEYS "shop"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_hooks.c - the results of Jobs, and Helm's hooks at connected, late and returning sites. */
-#include "sync/fleet/hook_log.h"
-#include "sync/fleet/job_result.h"
+#include "sync/fleet/helm/hook_log.h"
+#include "sync/fleet/objects/job_result.h"
 #include "tests/unit/fleet/shop.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_images.c - the download of images before a release, at a site with the nodes a and b. */
-#include "sync/fleet/image_holder.h"
+#include "sync/fleet/images/image_holder.h"
 #include "tests/unit/fleet/shop.h"
 #include "tests/unit/fleet/wire_objects.h"
 

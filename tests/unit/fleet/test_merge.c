@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_merge.c - what a revision does to one object at one site. */
-#include "sync/fleet/object_merge.h"
-#include "sync/fleet/object_update.h"
-#include "sync/fleet/status_copy.h"
-#include "sync/fleet/stored_path.h"
+#include "sync/fleet/edit/status_copy.h"
+#include "sync/fleet/edit/stored_path.h"
+#include "sync/fleet/merge/object_merge.h"
+#include "sync/fleet/merge/object_update.h"
 #include "sync/query/object_health.h"
 #include "tests/unit/fleet/objects.h"
 #include "tests/unit/sync/stored.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_receipt.c - receipts, and the state of a site that follows from one. */
-#include "sync/fleet/site_plan.h"
+#include "sync/fleet/plan/site_plan.h"
 #include "tests/unit/fleet/objects.h"
 
 #define NOW_MS 1000000

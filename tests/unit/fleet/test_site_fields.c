@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_site_fields.c - fields that take their text from a site's values. */
-#include "sync/fleet/site_fields.h"
-#include "sync/fleet/string_field.h"
+#include "sync/fleet/edit/string_field.h"
+#include "sync/fleet/plan/site_fields.h"
 #include "tests/unit/fleet/objects.h"
 #include "tests/unit/sync/stored.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_stages.c - the spec of a Placement, and the decision for each of its stages. */
-#include "sync/fleet/rollout.h"
+#include "sync/fleet/records/rollout.h"
 #include "tests/unit/fleet/objects.h"
 
 #define CANARY "'name':'canary','siteSelector':{'matchLabels':{'ring':'canary'}}"

@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* control_prepare.c - reads what the plan for one site needs, and checks whether it is blocked. */
+#include "sync/fleet/control/control.h"
+
+#include "sync/fleet/control/control_admission.h"
+#include "sync/fleet/control/control_claims.h"
+#include "sync/fleet/control/control_fields.h"
+#include "sync/fleet/control/control_hooks.h"
+#include "sync/fleet/control/control_removals.h"
+#include "sync/fleet/plan/site_checks.h"
+
+#define NODES_MAX 20	  /* that are read to find the site's version */
+#define SECRETS_MAX 20	  /* that are read to find out whether the site encrypts them */
+#define SERVICES_MAX 2000 /* that are read to find addresses in use */
+
+struct site_delivery control_delivery(const struct fleet_controller *controller,
+				      const struct site_slot *slot, const struct site_view *view)
+{
+	return (struct site_delivery){
+		.rules = controller->config.rules,
+		.site = slot->site->name,
+		.placement = slot->placement->name,
+		.values = view->values,
+		.replaces_existing = slot->placement->spec.replaces_existing,
+		.separates_revisions = slot->site->separates_revisions,
+		.receipt = slot->receipt,
+		.stored_receipt = control_receipt_in(view, slot->placement->name),
+		.txn_objects_max = controller->config.txn_objects_max,
+		.now_ms = controller->now_ms,
+	};
+}
+
+static bool read_twins(struct fleet_controller *controller, struct workspace *work,
+		       const struct site_slot *slot, struct site_delivery *delivery)
+{
+	size_t count = delivery->changes.count, from = 0;
+	struct site_change *changes;
+	const struct kv *kvs;
+	struct bytes *keys;
+
+	if (delivery->receipt.applying[0]) {
+		from = (uint64_t)delivery->receipt.progress < count
+			       ? (size_t)delivery->receipt.progress
+			       : count;
+		count = count - from < delivery->txn_objects_max ? count - from
+								 : delivery->txn_objects_max;
+	}
+	delivery->read_end = from + count;
+	keys = workspace_array(work, count, sizeof(*keys));
+	if (work->failed)
+		return false;
+	changes = delivery->changes.list + from;
+	for (size_t i = 0; i < count; i++)
+		keys[i] = site_twin_key(work, delivery->site, changes[i].key);
+	kvs = control_get(controller, work, keys, count, 0);
+	for (size_t i = 0; kvs && i < count; i++) {
+		changes[i].twin = kvs[i];
+		changes[i].is_foreign =
+			control_is_foreign(controller, slot->placement, &changes[i]);
+		/* An object that comes from another Placement is updated from that version. */
+		if (changes[i].kind == CHANGE_OBJECT && !changes[i].before.size &&
+		    kvs[i].mod_revision && !changes[i].is_foreign &&
+		    delivery->receipt.request != REQUEST_RESET)
+			changes[i].before =
+				control_released_version(controller, slot->site, &changes[i]);
+	}
+	control_permit_changes(controller, work, slot->placement, delivery);
+	control_omit_hooks(delivery);
+	return kvs != NULL;
+}
+
+static struct range_result *read_resource(struct fleet_controller *controller,
+					  struct workspace *work, const char *site,
+					  const char *resource, int64_t limit)
+{
+	return control_read_twin(
+		controller, work, site,
+		(struct range_op){.key = bytes_of_string(resource), .limit = limit});
+}
+
+bool control_accepts_secrets(struct fleet_controller *controller, struct workspace *work,
+			     const struct tracked_site *site, char ret_message[FLEET_MESSAGE_BYTES])
+{
+	const struct range_result *found;
+
+	if (site->allows_unencrypted)
+		return true;
+	found = read_resource(controller, work, site->name, "secrets/", SECRETS_MAX);
+	return found &&
+	       site_check_encryption(found, site->has_held_at_hub, site->name, ret_message);
+}
+
+static bool writes_resource(const struct site_changes *changes, const char *resource)
+{
+	for (size_t i = 0; i < changes->count; i++)
+		if (changes->list[i].after.size && key_starts_with(changes->list[i].key, resource))
+			return true;
+	return false;
+}
+
+static bool check_site(struct fleet_controller *controller, struct workspace *work,
+		       const struct site_delivery *delivery, char *message)
+{
+	const struct tracked_site *site =
+		control_find_site(controller, bytes_of_string(delivery->site));
+	int minor = controller->config.kubernetes_minor;
+	const char *namespaces = json_string_value(site->namespaces);
+	const struct range_result *found;
+
+	if (namespaces && !site_check_namespaces(delivery->rules, namespaces, delivery->target,
+						 delivery->site, message))
+		return false;
+	if (minor && delivery->target->count) {
+		found = read_resource(controller, work, delivery->site, "minions/", NODES_MAX);
+		if (!found || !site_check_version(found, minor, message))
+			return false;
+	}
+	if (writes_resource(&delivery->changes, "secrets/") &&
+	    !control_accepts_secrets(controller, work, site, message))
+		return false;
+	if (writes_resource(&delivery->changes, "services/specs/")) {
+		found = read_resource(controller, work, delivery->site, "services/specs/",
+				      SERVICES_MAX);
+		if (!found ||
+		    !site_check_addresses(found, delivery->base, delivery->target, message))
+			return false;
+	}
+	return site_plan_check(work, delivery, message);
+}
+
+static void forget_removed_jobs(struct job_list *awaited, const struct fleet_revision *target)
+{
+	for (uint32_t i = awaited->count; i--;)
+		if (!revision_find_identity(target, awaited->ids[i]))
+			job_list_remove(awaited, awaited->ids[i]);
+}
+
+static bool prepare(struct fleet_controller *controller, struct workspace *work,
+		    struct site_slot *slot, struct site_delivery *delivery, char *message)
+{
+	const struct receipt *receipt = &delivery->receipt;
+
+	delivery->base = control_revision(controller, slot->placement, receipt->revision);
+	delivery->target = control_revision(controller, slot->placement, delivery->revision);
+	if (!delivery->base && receipt->request == REQUEST_RESET)
+		delivery->base = &revision_empty;
+	if (!delivery->base || !delivery->target) {
+		message_set(
+			message,
+			"The site has revision %s, which the hub does not know. The hub may "
+			"have been restored from a backup. Repeat the changes that it has lost. "
+			"If the site stays blocked, run: kedge fleet reset %s --site %s",
+			delivery->base ? delivery->revision : receipt->revision,
+			delivery->placement, delivery->site);
+		return false;
+	}
+	if (!receipt->applying[0] && delivery->revision[0] &&
+	    !control_route_hooks(controller, work, slot->placement, delivery, message))
+		return false;
+	forget_removed_jobs(&delivery->receipt.awaited, delivery->target);
+	delivery->changes = site_changes_between(work, delivery->base, delivery->target,
+						 receipt->request == REQUEST_RESET);
+	if (!read_twins(controller, work, slot, delivery))
+		return false;
+	slot->has_bad_value = !control_render_fields(controller, work, slot, delivery, message);
+	slot->is_unvalidated = receipt->fields && !controller->config.store->validate;
+	return !slot->has_bad_value && control_expand_claims(controller, work, delivery, message) &&
+	       control_admit(controller, work, delivery->target, delivery, message) &&
+	       (receipt->applying[0] || check_site(controller, work, delivery, message));
+}
+
+bool control_prepare(struct fleet_controller *controller, struct workspace *work,
+		     struct site_slot *slot, struct rollout_target target,
+		     struct site_delivery *delivery)
+{
+	char message[FLEET_MESSAGE_BYTES] =
+		"The site's objects are too large for the controller, or one of them is malformed";
+
+	delivery->revision = target.revision;
+	delivery->sequence = target.sequence;
+	if (!target.revision[0])
+		delivery->receipt.request = REQUEST_REMOVE;
+	if (prepare(controller, work, slot, delivery, message) && !work->failed)
+		return !controller->has_failed;
+	if (control_excuse_size(controller) || !controller->has_failed)
+		control_block(slot, message[0] ? message : NULL);
+	return false;
+}
+
+void control_rehearse(struct fleet_controller *controller, struct site_slot *slot,
+		      const struct site_view *view)
+{
+	const struct rollout *rollout = &slot->placement->rollout;
+	const struct receipt *receipt = &slot->receipt;
+	struct rollout_target target = {rollout->current, rollout->sequence};
+	struct site_delivery delivery = control_delivery(controller, slot, view);
+	struct workspace work;
+	struct site_plan plan;
+
+	if (slot->stage == PLACEMENT_NO_STAGE || slot->is_excluded || !rollout->current[0])
+		return;
+	if (receipt->applying[0])
+		target.revision = receipt->applying;
+	else if (!receipt_is_answered(receipt) ||
+		 (!strcmp(receipt->revision, rollout->current) && !control_needs_refresh(slot) &&
+		  !control_has_new_fields(slot)))
+		return;
+	workspace_init(&work);
+	if (control_prepare(controller, &work, slot, target, &delivery) && receipt->applying[0]) {
+		/* Only the next change can block a delivery that has begun. */
+		delivery.txn_objects_max = 1;
+		site_plan_make(&work, &delivery, &plan);
+		if (plan.kind == PLAN_BLOCKED)
+			control_block(slot, plan.message);
+	}
+	workspace_fini(&work);
+}
