@@ -257,6 +257,9 @@ void control_free_site(struct fleet_controller *controller, struct tracked_site 
 void control_note_twin_key(struct fleet_controller *controller, struct tracked_site *site,
 			   struct bytes key);
 void control_examine(struct fleet_controller *controller, struct site_slot *slot);
+
+/* --- control_state.c, control_describe.c: the state of a site --------------------------------- */
+
 bool control_needs_refresh(const struct site_slot *slot);
 /* Updates the state of each slot, and the counts of each stage. */
 void control_count(struct fleet_controller *controller, struct tracked_placement *placement);

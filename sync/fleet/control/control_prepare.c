@@ -3,15 +3,11 @@
 #include "sync/fleet/control/control.h"
 
 #include "sync/fleet/control/control_admission.h"
+#include "sync/fleet/control/control_checks.h"
 #include "sync/fleet/control/control_claims.h"
 #include "sync/fleet/control/control_fields.h"
 #include "sync/fleet/control/control_hooks.h"
 #include "sync/fleet/control/control_removals.h"
-#include "sync/fleet/plan/site_checks.h"
-
-#define NODES_MAX 20	  /* that are read to find the site's version */
-#define SECRETS_MAX 20	  /* that are read to find out whether the site encrypts them */
-#define SERVICES_MAX 2000 /* that are read to find addresses in use */
 
 struct site_delivery control_delivery(const struct fleet_controller *controller,
 				      const struct site_slot *slot, const struct site_view *view)
@@ -69,65 +65,6 @@ static bool read_twins(struct fleet_controller *controller, struct workspace *wo
 	return kvs != NULL;
 }
 
-static struct range_result *read_resource(struct fleet_controller *controller,
-					  struct workspace *work, const char *site,
-					  const char *resource, int64_t limit)
-{
-	return control_read_twin(
-		controller, work, site,
-		(struct range_op){.key = bytes_of_string(resource), .limit = limit});
-}
-
-bool control_accepts_secrets(struct fleet_controller *controller, struct workspace *work,
-			     const struct tracked_site *site, char ret_message[FLEET_MESSAGE_BYTES])
-{
-	const struct range_result *found;
-
-	if (site->allows_unencrypted)
-		return true;
-	found = read_resource(controller, work, site->name, "secrets/", SECRETS_MAX);
-	return found &&
-	       site_check_encryption(found, site->has_held_at_hub, site->name, ret_message);
-}
-
-static bool writes_resource(const struct site_changes *changes, const char *resource)
-{
-	for (size_t i = 0; i < changes->count; i++)
-		if (changes->list[i].after.size && key_starts_with(changes->list[i].key, resource))
-			return true;
-	return false;
-}
-
-static bool check_site(struct fleet_controller *controller, struct workspace *work,
-		       const struct site_delivery *delivery, char *message)
-{
-	const struct tracked_site *site =
-		control_find_site(controller, bytes_of_string(delivery->site));
-	int minor = controller->config.kubernetes_minor;
-	const char *namespaces = json_string_value(site->namespaces);
-	const struct range_result *found;
-
-	if (namespaces && !site_check_namespaces(delivery->rules, namespaces, delivery->target,
-						 delivery->site, message))
-		return false;
-	if (minor && delivery->target->count) {
-		found = read_resource(controller, work, delivery->site, "minions/", NODES_MAX);
-		if (!found || !site_check_version(found, minor, message))
-			return false;
-	}
-	if (writes_resource(&delivery->changes, "secrets/") &&
-	    !control_accepts_secrets(controller, work, site, message))
-		return false;
-	if (writes_resource(&delivery->changes, "services/specs/")) {
-		found = read_resource(controller, work, delivery->site, "services/specs/",
-				      SERVICES_MAX);
-		if (!found ||
-		    !site_check_addresses(found, delivery->base, delivery->target, message))
-			return false;
-	}
-	return site_plan_check(work, delivery, message);
-}
-
 static void forget_removed_jobs(struct job_list *awaited, const struct fleet_revision *target)
 {
 	for (uint32_t i = awaited->count; i--;)
@@ -166,7 +103,8 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 	slot->is_unvalidated = receipt->fields && !controller->config.store->validate;
 	return !slot->has_bad_value && control_expand_claims(controller, work, delivery, message) &&
 	       control_admit(controller, work, delivery->target, delivery, message) &&
-	       (receipt->applying[0] || check_site(controller, work, delivery, message));
+	       (receipt->applying[0] ||
+		control_check_site(controller, work, slot, delivery, message));
 }
 
 bool control_prepare(struct fleet_controller *controller, struct workspace *work,

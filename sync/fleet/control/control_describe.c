@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* control_describe.c - the message that explains the state of a site. */
+#include "sync/fleet/control/control.h"
+
+#include "sync/fleet/control/control_jobs.h"
+
+static struct bytes first_marked(const struct site_slot *slot, unsigned mark)
+{
+	for (size_t i = 0; slot->marked && i < slot->marked->count; i++)
+		if (slot->marks[i] & mark)
+			return slot->marked->objects[i].key;
+	return BYTES_LITERAL("An object");
+}
+
+static void describe_progress(const struct site_slot *slot, char *message)
+{
+	bool has_failed = slot->all_marks & MARK_FAILED;
+	struct bytes key = first_marked(slot, has_failed ? MARK_FAILED : MARK_PROGRESSING);
+	const char *when = slot->state == DELIVERY_FAILED ? "within the progress deadline" : "yet";
+
+	if (slot->blocked)
+		message_set(message, "%s", slot->blocked);
+	else if (slot->receipt.applying[0])
+		message_set(message,
+			    "The delivery has not finished %s. An object may be waiting for its "
+			    "finalizers, or the hub may be full",
+			    when);
+	else if (!receipt_confirms(&slot->receipt, slot->receipt.revision))
+		message_set(message, "The site has not confirmed the delivery %s%s", when,
+			    slot->site->is_disconnected	   ? ", and is disconnected"
+			    : slot->site->has_held_changes ? ", and has changes pending approval"
+							   : "");
+	else if (control_describe_jobs(slot, message))
+		return;
+	else if (has_failed)
+		message_set(message, "%.*s has failed", BYTES_ARGS(key));
+	else if (slot->all_marks & MARK_UNKNOWN)
+		message_set(message,
+			    "The health of %.*s is unknown, because the hub cannot decode it",
+			    BYTES_ARGS(first_marked(slot, MARK_UNKNOWN)));
+	else if (!(slot->all_marks & MARK_PROGRESSING) && !receipt_is_checked(&slot->receipt))
+		message_set(
+			message,
+			"The site has not reported %s whether it holds delivered changes%s", when,
+			slot->site->is_disconnected
+				? ", and is disconnected"
+				: ". A site of release 0.3.0 or earlier needs 30 s for that, and "
+				  "a hub of a later release");
+	else
+		message_set(message, "%.*s has not become ready %s", BYTES_ARGS(key), when);
+}
+
+static void describe_state(const struct site_slot *slot, char *ret_message)
+{
+	static const char *const texts[DELIVERY_STATES] = {
+		[DELIVERY_READY] = "The site has the revision, and all objects are ready",
+		[DELIVERY_WAITING] = "The delivery has not begun",
+		[DELIVERY_DOWNLOADING] = "The site is downloading images",
+		[DELIVERY_BLOCKED] =
+			"The download of images has failed, and the site keeps what it runs",
+		[DELIVERY_AWAY] =
+			"The site is connected, but does not answer. Check that its controller "
+			"manager runs, and that the namespace " RECEIPT_NAMESPACE " is replicated",
+		[DELIVERY_HELD] =
+			"Changes are pending approval at the site. Run kedge pending list there",
+	};
+	struct bytes key = first_marked(slot, MARK_MODIFIED);
+
+	if (slot->state == DELIVERY_MODIFIED)
+		message_set(ret_message, "%.*s has a local change%s", BYTES_ARGS(key),
+			    slot->receipt.kept ? ", and a local value won over the revision" : "");
+	else if (slot->site->has_partial_twin &&
+		 (slot->state == DELIVERY_AWAY || slot->state == DELIVERY_WAITING))
+		message_set(ret_message, "The hub has only a part of the site's last changes");
+	else if (slot->state == DELIVERY_AWAY && slot->site->is_disconnected)
+		message_set(ret_message, "The site is disconnected");
+	else if (slot->state == DELIVERY_PROGRESSING || slot->state == DELIVERY_FAILED)
+		describe_progress(slot, ret_message);
+	else
+		text_set(ret_message, FLEET_MESSAGE_BYTES,
+			 slot->state == DELIVERY_BLOCKED && slot->blocked ? slot->blocked
+									  : texts[slot->state]);
+}
+
+void control_describe(const struct site_slot *slot, char ret_message[FLEET_MESSAGE_BYTES])
+{
+	bool has_note = slot->images.message && !slot->blocked && slot->state != DELIVERY_WAITING &&
+			slot->state != DELIVERY_AWAY;
+	char state[FLEET_MESSAGE_BYTES];
+
+	describe_state(slot, state);
+	message_set(ret_message, "%s%s%s", state, has_note ? ". " : "",
+		    has_note ? slot->images.message : "");
+}
