@@ -53,11 +53,12 @@ struct site_slot {
 	uint8_t all_marks;
 	struct job_summary jobs;
 	struct slot_images images;
-	char *blocked;	     /* why; NULL: the site is not blocked */
-	bool is_excluded;    /* it is blocked because the hub does not replicate a namespace */
-	bool has_bad_value;  /* it is blocked by one of its own values */
-	bool is_unvalidated; /* it needs objects with values that the store cannot validate */
-	int64_t fields;	     /* as in the receipt, but of the present values */
+	char *blocked;	      /* why; NULL: the site is not blocked */
+	bool is_excluded;     /* it is blocked because the hub does not replicate a namespace */
+	bool has_bad_value;   /* it is blocked by one of its own values */
+	bool is_incompatible; /* it is blocked by its own version, definitions, classes or ranges */
+	bool is_unvalidated;  /* it needs objects with values that the store cannot validate */
+	int64_t fields;	      /* as in the receipt, but of the present values */
 	struct skipped_revision skipped;
 	bool may_continue; /* an unfinished delivery is not one from a backup of the hub */
 	int64_t retry_ms;  /* nothing is written before this time */
