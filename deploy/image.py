@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""image.py PROGRAM ARCH VERSION OUT [FOLDER] : a container image that holds the program alone, or what is in
-FOLDER with it; that one is tagged VERSION-etcd.
+"""image.py PROGRAM ARCH VERSION OUT [FOLDER] : a container image that holds the program and the time zones,
+or what is in FOLDER with them; that one is tagged VERSION-etcd.
 
 An archive that `docker load`, `podman load` and `ctr images import` take.  It is written here and not by an
 engine, so that the same program gives the same bytes, for any architecture.  As etcd's own image it has no
@@ -30,6 +30,19 @@ def entry(name, kind=tarfile.REGTYPE, mode=0o755, size=0, target=""):
     return info
 
 
+def add_time_zones(tar):
+    """Adds the zones that a maintenance window can name: those in a folder such as Europe."""
+    zones = pathlib.Path("/usr/share/zoneinfo")
+    files = [path for path in zones.glob("[A-Z]*/**/*") if path.is_file()]
+    if not files:
+        sys.exit(f"cannot build the image: {zones} has no time zones. Install the package tzdata.")
+    for folder in sorted({zones.parent, zones, *(path.parent for path in files)}):
+        tar.addfile(entry(str(folder.relative_to("/")), tarfile.DIRTYPE))
+    for path in sorted(files):
+        data = path.read_bytes()
+        tar.addfile(entry(str(path.relative_to("/")), mode=0o644, size=len(data)), io.BytesIO(data))
+
+
 def layer(program):
     """The file system, as a tar."""
     with open(program, "rb") as file:
@@ -45,6 +58,7 @@ def layer(program):
         tar.addfile(entry("tmp", tarfile.DIRTYPE, 0o1777))
         tar.addfile(entry("usr/local/bin/kedge", size=len(data)), io.BytesIO(data))
         tar.addfile(entry("usr/local/bin/etcd", tarfile.SYMTYPE, 0o777, target="kedge"))
+        add_time_zones(tar)
     return out.getvalue()
 
 

@@ -8,7 +8,7 @@ set -euo pipefail
 . "$(dirname "$0")/../lib/lib.sh"
 
 packages=systemd,systemd-sysv,dbus,procps,iproute2,iptables,nftables,ipset,conntrack,mount,kmod,sudo,curl,jq,openssl
-packages+=,containerd,runc,containernetworking-plugins,busybox-static,catatonit,keepalived
+packages+=,containerd,runc,containernetworking-plugins,busybox-static,catatonit,keepalived,tzdata
 # The router runs this program. Installed on the host, the package would start a registry there.
 packages+=,docker-registry
 # These units would act on the host's kernel or devices, or need the Internet.
