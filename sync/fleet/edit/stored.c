@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/edit/stored.h"
 
-#include "api/reader.h"
 #include "sync/codec/peek.h"
 #include "sync/codec/scalar.h"
+#include "sync/fleet/edit/stored_walk.h"
 #include "sync/kube/object.h"
 #include "sync/reconcile/digest.h"
 
@@ -107,12 +107,9 @@ bool stored_is_status_manager(const struct column_id *id)
 
 struct bytes stored_proto_field(struct bytes message, uint32_t number)
 {
-	struct reader reader = reader_of(message);
-	struct field field;
-
-	while (reader_next(&reader, &field))
-		if (field.number == number && field.type == FIELD_BYTES)
-			return field.bytes;
+	for (struct stored_piece field; stored_walk_proto(&message, &field);)
+		if (field.number == number && field.has_content)
+			return field.content;
 	return BYTES_LITERAL("");
 }
 
@@ -353,8 +350,9 @@ struct bytes stored_build(struct workspace *work, const struct stored_parts *par
 	struct bytes type = text_pair(work, parts->api_version, bytes_of_string(parts->kind));
 
 	/* A runtime.Unknown, which ends with an empty content encoding and content type. */
-	return WORKSPACE_JOIN(work, BYTES_LITERAL("k8s\0"), workspace_field(work, 1, type),
-			      workspace_field(work, 2, object), BYTES_LITERAL("\x1a\0\x22\0"));
+	return WORKSPACE_JOIN(work, ENVELOPE_MAGIC, workspace_field(work, ENVELOPE_TYPE, type),
+			      workspace_field(work, ENVELOPE_OBJECT, object),
+			      BYTES_LITERAL("\x1a\0\x22\0"));
 }
 
 struct bytes stored_build_namespace(struct workspace *work, struct bytes name, struct bytes uid,

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/edit/stored_path.h"
 
-#include "api/reader.h"
-#include "shim/base/slice.h"
+#include "sync/fleet/edit/stored_walk.h"
 #include "sync/object/fields.h"
 
-#define MAGIC BYTES_LITERAL("k8s\0")
 #define ELEMENTS_MAX 1024 /* that are rewritten in one list, because matching them is quadratic */
 
-enum { ENVELOPE_TYPE = 1, ENVELOPE_OBJECT = 2, TYPE_VERSION = 1, TYPE_KIND = 2 };
+enum { TYPE_VERSION = 1, TYPE_KIND = 2 };
 
 struct path_walk {
 	struct workspace *work;
@@ -16,91 +14,18 @@ struct path_walk {
 	bool is_json;
 };
 
-/* A field or an element.  If a field is absent, `whole` is empty and marks the place for it. */
-struct path_piece {
-	struct bytes whole;
-	struct bytes content; /* without the tag, or without the name and the brackets */
-	uint32_t number;
-};
-
-static struct bytes between(const uint8_t *start, const uint8_t *end)
-{
-	return bytes_of(start, (size_t)(end - start));
-}
-
-static const uint8_t *end_of(struct bytes text)
-{
-	return text.data + text.size;
-}
-
-/* Apiservers write JSON without white space. */
-static struct path_piece first_of_json(struct bytes text)
-{
-	size_t at = 0, open = 0, close = 0, depth = 0;
-	bool is_quoted = false;
-
-	for (; at < text.size && (is_quoted || depth || text.data[at] != ','); at++) {
-		uint8_t c = text.data[at];
-
-		if (c == '"')
-			is_quoted = !is_quoted;
-		else if (is_quoted)
-			at += c == '\\' && at + 1 < text.size;
-		else if ((c == '{' || c == '[') && !depth++)
-			open = close = at + 1;
-		else if ((c == '}' || c == ']') && depth && !--depth)
-			close = at;
-	}
-	return (struct path_piece){.whole = bytes_of(text.data, at),
-				   .content = bytes_of(text.data + open, close - open)};
-}
-
 static bool take_piece(const struct path_walk *walk, struct bytes *rest,
-		       struct path_piece *ret_piece)
+		       struct stored_piece *ret_piece)
 {
-	struct reader reader = reader_of(*rest);
-	struct field field;
-
-	if (walk->is_json && rest->size) {
-		*ret_piece = first_of_json(*rest);
-		*rest = between(end_of(ret_piece->whole), reader.end);
-		slice_skip(rest, ",");
-		return true;
-	}
-	if (!reader_next(&reader, &field))
-		return false;
-	*ret_piece = (struct path_piece){
-		between(rest->data, reader.at),
-		field.type == FIELD_BYTES ? field.bytes : bytes_of(rest->data, 0), field.number};
-	*rest = between(reader.at, reader.end);
-	return true;
+	return walk->is_json ? stored_walk_json(rest, ret_piece)
+			     : stored_walk_proto(rest, ret_piece);
 }
 
-static bool has_json_name(struct bytes member, struct bytes name)
+static struct stored_piece find_field(const struct path_walk *walk, struct bytes parent,
+				      const struct field_names *names)
 {
-	return member.size > name.size + 2 && member.data[name.size + 1] == '"' &&
-	       member.data[name.size + 2] == ':' &&
-	       bytes_equal(bytes_of(member.data + 1, name.size), name);
-}
-
-/* Apiservers write protobuf fields in the order of their numbers. */
-static struct path_piece find_field(const struct path_walk *walk, struct bytes parent,
-				    const struct field_names *names)
-{
-	struct path_piece found = {bytes_of(parent.data, 0), bytes_of(parent.data, 0), 0}, piece;
-
-	while (take_piece(walk, &parent, &piece)) {
-		if (walk->is_json && has_json_name(piece.whole, names->json_name))
-			return piece;
-		if (walk->is_json || (piece.number < names->number && !found.whole.size))
-			found.whole.data = end_of(piece.whole);
-		else if (piece.number == names->number)
-			found = (struct path_piece){between(found.whole.data, end_of(piece.whole)),
-						    piece.content, piece.number};
-		else
-			break;
-	}
-	return found;
+	return walk->is_json ? stored_walk_member(parent, names->json_name)
+			     : stored_walk_field(parent, names->number);
 }
 
 static bool look_up(const struct path_walk *walk, struct message_names message, struct bytes name,
@@ -120,10 +45,7 @@ static bool look_up(const struct path_walk *walk, struct message_names message, 
 static struct bytes replace_part(struct workspace *work, struct bytes all, struct bytes part,
 				 struct bytes new)
 {
-	if (bytes_equal(part, new))
-		return all;
-	return WORKSPACE_JOIN(work, between(all.data, part.data), new,
-			      between(end_of(part), end_of(all)));
+	return bytes_equal(part, new) ? all : stored_walk_replace(work, all, part, new);
 }
 
 static struct bytes replace_field(const struct path_walk *walk, struct bytes parent,
@@ -138,7 +60,7 @@ static struct bytes replace_field(const struct path_walk *walk, struct bytes par
 	return replace_part(walk->work, parent, old, new);
 }
 
-static struct bytes with_content(const struct path_walk *walk, const struct path_piece *piece,
+static struct bytes with_content(const struct path_walk *walk, const struct stored_piece *piece,
 				 struct bytes content)
 {
 	if (walk->is_json || bytes_equal(content, piece->content))
@@ -146,9 +68,10 @@ static struct bytes with_content(const struct path_walk *walk, const struct path
 	return workspace_field(walk->work, piece->number, content);
 }
 
-static bool is_container(const struct path_walk *walk, const struct path_piece *piece, char bracket)
+static bool is_container(const struct path_walk *walk, const struct stored_piece *piece,
+			 char bracket)
 {
-	return piece->content.data > piece->whole.data &&
+	return piece->has_content &&
 	       (!walk->is_json || piece->content.data[-1] == (uint8_t)bracket);
 }
 
@@ -156,7 +79,7 @@ static struct bytes rewrite_fields(const struct path_walk *walk, struct message_
 				   struct bytes path, const struct bytes parents[PATH_SIDES]);
 
 static struct bytes rewrite_inside(const struct path_walk *walk, struct message_names message,
-				   struct bytes path, const struct path_piece pieces[PATH_SIDES])
+				   struct bytes path, const struct stored_piece pieces[PATH_SIDES])
 {
 	struct bytes contents[PATH_SIDES];
 
@@ -167,28 +90,28 @@ static struct bytes rewrite_inside(const struct path_walk *walk, struct message_
 	return with_content(walk, pieces, rewrite_fields(walk, message, path, contents));
 }
 
-static struct bytes elements_of(const struct path_walk *walk, const struct path_piece *list)
+static struct bytes elements_of(const struct path_walk *walk, const struct stored_piece *list)
 {
 	return walk->is_json ? list->content : list->whole;
 }
 
-static struct path_piece find_element(const struct path_walk *walk, struct bytes elements,
-				      const struct field_names *key, struct bytes like)
+static struct stored_piece find_element(const struct path_walk *walk, struct bytes elements,
+					const struct field_names *key, struct bytes like)
 {
 	struct bytes name = find_field(walk, like, key).whole;
-	struct path_piece element;
+	struct stored_piece element;
 
 	while (take_piece(walk, &elements, &element))
 		if (bytes_equal(find_field(walk, element.content, key).whole, name))
 			return element;
-	return (struct path_piece){0};
+	return (struct stored_piece){0};
 }
 
 static struct bytes rewrite_list(const struct path_walk *walk, struct message_names message,
-				 struct bytes path, const struct path_piece lists[PATH_SIDES])
+				 struct bytes path, const struct stored_piece lists[PATH_SIDES])
 {
 	struct bytes rest = elements_of(walk, lists), parts[2 * ELEMENTS_MAX + 1], joined;
-	struct path_piece pieces[PATH_SIDES];
+	struct stored_piece pieces[PATH_SIDES];
 	struct field_names key;
 	bool changes = false;
 	size_t count = 0;
@@ -200,7 +123,8 @@ static struct bytes rewrite_list(const struct path_walk *walk, struct message_na
 			pieces[i] = find_element(walk, elements_of(walk, &lists[i]), &key,
 						 pieces->content);
 		parts[count] = rewrite_inside(walk, message, path, pieces);
-		parts[count + 1] = between(end_of(pieces->whole), rest.data);
+		parts[count + 1].data = pieces->whole.data + pieces->whole.size;
+		parts[count + 1].size = (size_t)(rest.data - parts[count + 1].data);
 		changes |= parts[count].data != pieces->whole.data;
 	}
 	if (!changes)
@@ -215,7 +139,7 @@ static struct bytes rewrite_fields(const struct path_walk *walk, struct message_
 				   struct bytes path, const struct bytes parents[PATH_SIDES])
 {
 	struct bytes name = slice_until(path, '.'), fields[PATH_SIDES], new;
-	struct path_piece pieces[PATH_SIDES];
+	struct stored_piece pieces[PATH_SIDES];
 	struct field_names names;
 
 	if (!look_up(walk, message, name, &names))
@@ -224,7 +148,7 @@ static struct bytes rewrite_fields(const struct path_walk *walk, struct message_
 		pieces[i] = find_field(walk, parents[i], &names);
 		fields[i] = pieces[i].whole;
 	}
-	path = between(end_of(name), end_of(path));
+	path = bytes_of(path.data + name.size, path.size - name.size);
 	if (slice_skip(&path, ".*."))
 		new = rewrite_list(walk, names.message, path, pieces);
 	else if (slice_skip(&path, "."))
@@ -234,30 +158,21 @@ static struct bytes rewrite_fields(const struct path_walk *walk, struct message_
 	return replace_field(walk, parents[PATH_TARGET], fields[PATH_TARGET], new);
 }
 
-/* Empty unless the value is protobuf. */
-static struct bytes envelope_of(struct bytes value)
-{
-	if (value.size < MAGIC.size || !bytes_equal(bytes_of(value.data, MAGIC.size), MAGIC))
-		return BYTES_LITERAL("");
-	return between(value.data + MAGIC.size, end_of(value));
-}
-
 struct bytes stored_path_rewrite(struct workspace *work, const struct path_rewrite *rewrite)
 {
 	const struct bytes target = rewrite->values[PATH_TARGET];
-	const struct bytes type = stored_proto_field(envelope_of(target), ENVELOPE_TYPE);
+	const struct bytes type = stored_proto_field(stored_walk_envelope(target), ENVELOPE_TYPE);
 	const struct path_walk walk = {work, rewrite, key_starts_with(target, "{")};
-	const struct field_names object = {.number = ENVELOPE_OBJECT};
-	struct path_piece roots[PATH_SIDES] = {0};
+	struct stored_piece roots[PATH_SIDES] = {0};
 	struct message_names kind = {0};
 
 	for (size_t i = 0; i < PATH_SIDES; i++) {
 		struct bytes value = rewrite->values[i];
 
 		if (walk.is_json && key_starts_with(value, "{"))
-			roots[i] = first_of_json(value);
-		else if (!walk.is_json && envelope_of(value).size)
-			roots[i] = find_field(&walk, envelope_of(value), &object);
+			stored_walk_json(&value, &roots[i]);
+		else if (!walk.is_json && stored_walk_envelope(value).size)
+			roots[i] = stored_walk_field(stored_walk_envelope(value), ENVELOPE_OBJECT);
 		else if (value.size || i == PATH_TARGET)
 			return target;
 	}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/edit/string_field.h"
 
-#include "api/reader.h"
+#include "sync/fleet/edit/stored_walk.h"
 #include "sync/object/schema.h"
 
 #include <stdio.h>
@@ -10,7 +10,7 @@
 #define NOT_FOUND BYTES_LITERAL("")
 #define ESCAPE_BYTES 7 /* "\u003c", and a NUL */
 
-enum { MAGIC_BYTES = 4, ENVELOPE_OBJECT = 2, ENTRY_KEY = 1, ENTRY_VALUE = 2 };
+enum { ENTRY_KEY = 1, ENTRY_VALUE = 2 };
 
 struct string_change {
 	struct workspace *work;
@@ -48,16 +48,6 @@ static bool is_index(struct bytes token, size_t index)
 	return slice_is(token, text);
 }
 
-/* `part` lies within `whole`. */
-static struct bytes replace_part(struct workspace *work, struct bytes whole, struct bytes part,
-				 struct bytes with)
-{
-	size_t before = (size_t)(part.data - whole.data);
-
-	return WORKSPACE_JOIN(work, bytes_of(whole.data, before), with,
-			      bytes_of(part.data + part.size, whole.size - before - part.size));
-}
-
 /* --- JSON ------------------------------------------------------------------------------------- */
 
 struct bytes string_field_escape(struct workspace *work, struct bytes text)
@@ -87,68 +77,36 @@ struct bytes string_field_escape(struct workspace *work, struct bytes text)
 	return bytes_of(out, size);
 }
 
-/* Removes the next name or value of a JSON container, with the punctuation that follows it. */
-static struct bytes take_json_item(struct bytes *items)
+static struct bytes find_json_child(struct workspace *work, struct bytes value, struct bytes token)
 {
-	const uint8_t *start = items->data;
-	bool in_string = false;
-	size_t depth = 0;
+	struct bytes name = string_field_escape(work, token);
+	struct stored_piece parent, child;
 
-	for (size_t i = 0; i < items->size; i++) {
-		uint8_t byte = start[i];
-		bool closes = byte == '}' || byte == ']';
-
-		if (byte == '"') {
-			in_string = !in_string;
-		} else if (in_string) {
-			i += byte == '\\';
-		} else if (!depth && (closes || byte == ',' || byte == ':')) {
-			*items = bytes_of(start + i + 1, closes ? 0 : items->size - i - 1);
-			return bytes_of(start, i);
-		} else if (closes) {
-			depth--;
-		} else {
-			depth += byte == '{' || byte == '[';
-		}
-	}
-	*items = NOT_FOUND;
-	return NOT_FOUND;
-}
-
-static struct bytes quote(struct workspace *work, struct bytes text)
-{
-	return WORKSPACE_JOIN(work, BYTES_LITERAL("\""), string_field_escape(work, text),
-			      BYTES_LITERAL("\""));
-}
-
-/* Apiservers write no white space within a value. */
-static struct bytes find_json_child(struct workspace *work, struct bytes items, struct bytes token)
-{
-	bool is_object = slice_skip(&items, "{");
-	struct bytes name = quote(work, token);
-
-	if (!is_object && !slice_skip(&items, "["))
+	if (!stored_walk_json(&value, &parent))
 		return NOT_FOUND;
-	for (size_t i = 0; items.size; i++) {
-		bool matches =
-			is_object ? bytes_equal(take_json_item(&items), name) : is_index(token, i);
-		struct bytes child = take_json_item(&items);
+	if (key_starts_with(parent.whole, "{")) {
+		struct bytes member = stored_walk_member(parent.content, name).whole;
+		size_t head = name.size + strlen("\"\":");
 
-		if (matches)
-			return child;
+		return member.size ? bytes_of(member.data + head, member.size - head) : NOT_FOUND;
 	}
+	for (size_t i = 0; stored_walk_json(&parent.content, &child); i++)
+		if (key_starts_with(parent.whole, "[") && is_index(token, i))
+			return child.whole;
 	return NOT_FOUND;
 }
 
 static struct bytes replace_in_json(struct string_change change, struct bytes value)
 {
-	struct bytes part = value, token;
+	struct bytes part = value, token, quote = BYTES_LITERAL("\"");
+	struct bytes text = string_field_escape(change.work, change.text);
 
 	while (take_token(&change, &token))
 		part = find_json_child(change.work, part, token);
 	if (*change.pointer || !key_starts_with(part, "\""))
 		return NOT_FOUND;
-	return replace_part(change.work, value, part, quote(change.work, change.text));
+	return stored_walk_replace(change.work, value, part,
+				   WORKSPACE_JOIN(change.work, quote, text, quote));
 }
 
 /* --- protobuf --------------------------------------------------------------------------------- */
@@ -199,25 +157,23 @@ static struct bytes replace_in_field(struct string_change change, const struct s
 static struct bytes replace_in_message(struct string_change change,
 				       const struct schema_message *schema, struct bytes message)
 {
-	struct reader reader = reader_of(message);
+	struct bytes rest = message;
 	uint32_t previous = 0;
-	struct field field;
 	size_t index = 0;
 
 	if (!schema || schema->form != SCHEMA_OBJECT)
 		return NOT_FOUND;
-	for (const uint8_t *at = reader.at; reader_next(&reader, &field); at = reader.at) {
+	for (struct stored_piece field; stored_walk_proto(&rest, &field);) {
 		const struct schema_field *known = schema_field(schema, field.number);
 		struct bytes result = NOT_FOUND;
 
 		/* The elements of a list are adjacent. */
 		index = field.number == previous ? index + 1 : 0;
 		previous = field.number;
-		if (known && field.type == FIELD_BYTES)
-			result = replace_in_field(change, known, index, field.bytes);
+		if (known && field.has_content)
+			result = replace_in_field(change, known, index, field.content);
 		if (result.size)
-			return replace_part(change.work, message,
-					    bytes_of(at, (size_t)(reader.at - at)), result);
+			return stored_walk_replace(change.work, message, field.whole, result);
 	}
 	return NOT_FOUND;
 }
@@ -230,11 +186,11 @@ static struct bytes replace_in_envelope(struct string_change change,
 			.names.number = ENVELOPE_OBJECT,
 			.message = schema_of_kind(object->type.api_version, object->type.kind)}};
 	const struct schema_message schema = {.fields = fields, .field_count = ENVELOPE_OBJECT + 1};
-	struct bytes envelope =
-		bytes_of(object->value.data + MAGIC_BYTES, object->value.size - MAGIC_BYTES);
+	struct bytes envelope = stored_walk_envelope(object->value);
 	struct bytes result = replace_in_message(change, &schema, envelope);
 
-	return result.size ? replace_part(change.work, object->value, envelope, result) : NOT_FOUND;
+	return result.size ? stored_walk_replace(change.work, object->value, envelope, result)
+			   : NOT_FOUND;
 }
 
 struct bytes string_field_replace(struct workspace *work, const struct stored_object *object,
@@ -243,8 +199,7 @@ struct bytes string_field_replace(struct workspace *work, const struct stored_ob
 	const struct string_change change = {work, pointer, text};
 
 	work->failed |= !schema_load();
-	if (work->failed || object->value.size < MAGIC_BYTES ||
-	    strlen(pointer) > STRING_FIELD_POINTER_BYTES_MAX)
+	if (work->failed || strlen(pointer) > STRING_FIELD_POINTER_BYTES_MAX)
 		return NOT_FOUND;
 	return object->type.format == OBJECT_PROTO ? replace_in_envelope(change, object)
 						   : replace_in_json(change, object->value);
