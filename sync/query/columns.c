@@ -5,7 +5,6 @@
 #include "sync/object/object_json.h"
 #include "sync/query/json_path.h"
 #include "sync/query/json_print.h"
-#include "sync/query/object_health.h"
 #include "sync/query/pod_summary.h"
 
 #include <ctype.h>
@@ -34,6 +33,14 @@ bool columns_add(struct table_columns *columns, const struct column_spec *spec)
 	json_path_free(column.paths[0]);
 	json_path_free(column.paths[1]);
 	return false;
+}
+
+bool columns_add_health(struct table_columns *columns, const struct object_health *health)
+{
+	if (!columns_add(columns, &(struct column_spec){.title = "HEALTH", .style = CELL_HEALTH}))
+		return false;
+	columns->list[columns->count - 1].health = health;
+	return true;
 }
 
 bool columns_add_defined(struct table_columns *columns, const json_t *definition, bool is_wide)
@@ -281,12 +288,10 @@ static bool write_ports(struct buffer *buffer, const json_t *service)
 	return ok;
 }
 
-static bool write_health(struct buffer *buffer, const json_t *object)
+static bool write_health(struct buffer *buffer, const struct object_health *health)
 {
-	struct object_health health = object_health_of(object);
-
-	return buffer_append_format(buffer, "%s%s%s", object_health_name(health.state),
-				    *health.reason ? ": " : "", health.reason);
+	return buffer_append_format(buffer, "%s%s%s", object_health_name(health->state),
+				    *health->reason ? ": " : "", health->reason);
 }
 
 bool columns_write_cell(const struct table_column *column, const json_t *object, int64_t now_s,
@@ -306,7 +311,7 @@ bool columns_write_cell(const struct table_column *column, const json_t *object,
 	else if (column->style == CELL_SERVICE_PORTS)
 		ok = write_ports(buffer, object);
 	else if (column->style == CELL_HEALTH)
-		ok = write_health(buffer, object);
+		ok = write_health(buffer, column->health);
 	else
 		ok = write_pod(buffer, column->style, object);
 	return ok && (buffer->size > start || write_text(buffer, "<none>"));

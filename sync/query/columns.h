@@ -7,6 +7,7 @@
 #define SYNC_QUERY_COLUMNS_H
 
 #include "shim/base/buffer.h"
+#include "sync/query/object_health.h"
 
 #include <jansson.h>
 
@@ -42,6 +43,7 @@ struct table_column {
 	char title[COLUMN_TITLE_BYTES];
 	enum cell_style style;
 	struct json_path *paths[2];
+	const struct object_health *health; /* for CELL_HEALTH */
 };
 
 struct table_columns {
@@ -50,6 +52,8 @@ struct table_columns {
 };
 
 bool columns_add(struct table_columns *columns, const struct column_spec *spec);
+/* Adds the column HEALTH, which shows `*health`.  The caller updates that for each row. */
+bool columns_add_health(struct table_columns *columns, const struct object_health *health);
 /* Adds the columns that follow NAME, for a resource such as "pods" or "sites.kedge.dev". */
 bool columns_add_built_in(struct table_columns *columns, struct bytes plural, bool is_wide);
 /* The same from the storage version of a CustomResourceDefinition in v1.  A column with an invalid

@@ -4,21 +4,31 @@
 #include "shim/base/slice.h"
 #include "shim/base/utf8.h"
 #include "sync/object/object_json.h"
+#include "sync/query/health_rules.h"
 #include "sync/query/pod_summary.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
-
-#define NOT_OBSERVED "the controller has not seen the latest change"
 
 static const struct object_health ready = {.state = OBJECT_READY};
 
-static struct object_health because(enum object_health_state state, const char *reason)
+struct object_health object_health_because(enum object_health_state state, const char *format, ...)
 {
 	struct object_health health = {.state = state};
+	char text[2 * OBJECT_HEALTH_REASON_BYTES];
+	va_list arguments;
 
-	memcpy(health.reason, reason, utf8_fit(bytes_of_string(reason), sizeof(health.reason) - 1));
+	va_start(arguments, format);
+	vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	memcpy(health.reason, text, utf8_fit(bytes_of_string(text), sizeof(health.reason) - 1));
 	return health;
+}
+
+static struct object_health because(enum object_health_state state, const char *reason)
+{
+	return object_health_because(state, "%s", reason);
 }
 
 static struct object_health because_of(enum object_health_state state, const json_t *condition)
@@ -159,9 +169,9 @@ static struct object_health of_api_service(const json_t *object)
 }
 
 /* `kubectl wait` ignores such a condition, too. */
-static bool is_stale(const json_t *object, const json_t *condition)
+bool object_health_is_stale(const json_t *object, const json_t *part)
 {
-	const json_t *observed = json_object_get(condition, "observedGeneration");
+	const json_t *observed = json_object_get(part, "observedGeneration");
 
 	return json_is_integer(observed) &&
 	       json_integer_value(observed) < object_json_integer(object, "metadata.generation");
@@ -172,16 +182,17 @@ static struct object_health of_other(const json_t *object)
 	const json_t *stalled = true_condition(object, "Stalled");
 	const json_t *reconciling = true_condition(object, "Reconciling");
 
-	if (stalled && !is_stale(object, stalled))
+	if (stalled && !object_health_is_stale(object, stalled))
 		return because_of(OBJECT_FAILED, stalled);
 	if (reconciling)
 		return because_of(OBJECT_PROGRESSING, reconciling);
-	if (stalled || is_stale(object, object_json_condition(object, "Ready")))
-		return because(OBJECT_PROGRESSING, NOT_OBSERVED);
-	return object_json_condition(object, "Ready") ? by_condition(object, "Ready") : ready;
+	if (stalled || object_health_is_stale(object, object_json_condition(object, "Ready")))
+		return because(OBJECT_PROGRESSING, OBJECT_NOT_OBSERVED);
+	return object_json_condition(object, "Ready") ? by_condition(object, "Ready")
+						      : health_rules_guess(object);
 }
 
-static const struct health_rule {
+static const struct kind_judge {
 	const char *group; /* the part of apiVersion before the slash; "v1" for the core group */
 	const char *kind;
 	struct object_health (*judge)(const json_t *object);
@@ -201,24 +212,36 @@ static const struct health_rule {
 	{NULL, NULL, of_other, false},
 };
 
-struct object_health object_health_of(const json_t *object)
+static struct object_health by_kind(const json_t *object)
 {
 	struct bytes group =
 		slice_until(bytes_of_string(object_json_text(object, "apiVersion")), '/');
 	const json_t *observed = object_json_at(object, "status.observedGeneration");
 	const char *kind = object_json_text(object, "kind");
-	const struct health_rule *rule = rules;
+	const struct kind_judge *rule = rules;
 	bool is_compared;
 
 	while (rule->kind && (strcmp(rule->kind, kind) != 0 || !slice_is(group, rule->group)))
 		rule++;
-	if (*object_json_text(object, "metadata.deletionTimestamp"))
-		return because(OBJECT_PROGRESSING, "Terminating");
 	is_compared = rule->is_observed || (!rule->kind && json_is_integer(observed));
 	if (is_compared &&
 	    json_integer_value(observed) < object_json_integer(object, "metadata.generation"))
-		return because(OBJECT_PROGRESSING, NOT_OBSERVED);
+		return because(OBJECT_PROGRESSING, OBJECT_NOT_OBSERVED);
 	return rule->judge(object);
+}
+
+struct object_health object_health_by(const struct health_sources *sources, const json_t *object)
+{
+	struct object_health health;
+
+	if (*object_json_text(object, "metadata.deletionTimestamp"))
+		return because(OBJECT_PROGRESSING, "Terminating");
+	return health_rules_judge(sources, object, &health) ? health : by_kind(object);
+}
+
+struct object_health object_health_of(const json_t *object)
+{
+	return object_health_by(&(struct health_sources){0}, object);
 }
 
 const char *object_health_name(enum object_health_state state)

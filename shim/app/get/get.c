@@ -7,6 +7,7 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
+#include "sync/etcd/keys.h"
 #include "sync/etcd/ranges.h"
 #include "sync/object/object_display.h"
 #include "sync/object/object_json.h"
@@ -19,12 +20,21 @@
 #define STALE_SITES_NAMED 5 /* in the summary */
 #define OVER_LIMIT "the selector or the output format exceeds a limit for this object"
 
+/* Reads the Jobs that health rules name.  The hub's client is busy with the objects meanwhile. */
+struct job_reader {
+	struct etcd_client *client; /* NULL until the first read */
+	const char *site;
+	enum status status;
+	char problem[STORE_PROBLEM_BYTES];
+};
+
 struct get_query {
 	struct get_request request;
 	struct hub_client hub;
 	struct get_sites sites;
 	struct get_resources resources;
 	struct get_output output;
+	struct job_reader jobs;
 	size_t target; /* the index of the target that is being read */
 	bool was_found[GET_TARGETS_MAX];
 	/* Numbers of objects. */
@@ -60,6 +70,36 @@ static bool has_name(struct bytes key, const char *name)
 	       !memcmp(key.data + key.size - size, name, size);
 }
 
+static bool read_job(void *context, const char *key, json_t **ret_job)
+{
+	struct get_query *query = context;
+	struct job_reader *jobs = &query->jobs;
+	struct object_json job = {0};
+	struct key_span span;
+	struct kv kv;
+
+	if (!jobs->client && etcd_client_new(&query->hub.access, &jobs->client, jobs->problem)) {
+		jobs->status = STATUS_CANCELLED;
+		return false;
+	}
+	key_span_format(&span, TWINS_PREFIX "%s/registry/%s", jobs->site, key);
+	jobs->status = keys_get(jobs->client, bytes_of_string(span.key), query->hub.revision, &kv,
+				jobs->problem);
+	if (jobs->status)
+		return false;
+	*ret_job = kv.mod_revision && !object_json_decode(kv.value, NULL, &job) ? job.json : NULL;
+	return true;
+}
+
+static bool is_ready(struct get_query *query, const struct get_site *site, const json_t *object)
+{
+	const struct health_sources sources = {.read_job = read_job, .context = query};
+
+	query->jobs.site = site->name;
+	query->output.health = object_health_by(&sources, object);
+	return query->output.health.state == OBJECT_READY;
+}
+
 /* Prints the object if the request selects it.  Returns false beyond a limit. */
 static bool offer_object(struct get_query *query, struct get_site *site, json_t *object)
 {
@@ -74,7 +114,7 @@ static bool offer_object(struct get_query *query, struct get_site *site, json_t 
 	    (!request->shows_secrets && !object_display_hide_secrets(object)) ||
 	    !field_selector_test(&request->fields, object, &matches))
 		return false;
-	if (!matches || (request->is_not_ready && object_health_of(object).state == OBJECT_READY))
+	if (!matches || (request->is_not_ready && is_ready(query, site, object)))
 		return true;
 	if (!get_output_add(&query->output, site, object))
 		return false;
@@ -115,7 +155,7 @@ static bool take_value(void *context, size_t index, const struct kv *kv)
 	json_decref(object.json);
 	if (problem)
 		skip_object(query, kv->key, problem);
-	return !ferror(stdout);
+	return !ferror(stdout) && !query->jobs.status;
 }
 
 static void offer_sites(struct get_query *query)
@@ -154,6 +194,11 @@ static enum status read_targets(struct get_query *query, char *problem)
 			offer_sites(query);
 		else
 			status = ranges_read(query->hub.etcd, &job, problem);
+	}
+	etcd_client_free(query->jobs.client);
+	if (query->jobs.status) {
+		status = query->jobs.status;
+		memcpy(problem, query->jobs.problem, STORE_PROBLEM_BYTES);
 	}
 	if (status == STATUS_OUT_OF_RANGE)
 		snprintf(problem, STORE_PROBLEM_BYTES,

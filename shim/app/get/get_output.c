@@ -35,7 +35,6 @@ void get_output_fini(struct get_output *output)
 
 bool get_output_begin(struct get_output *output, const struct get_resource *resource)
 {
-	static const struct column_spec health = {.title = "HEALTH", .style = CELL_HEALTH};
 	static const struct column_spec labels = {"LABELS", CELL_LABELS, "metadata.labels", NULL};
 	const struct get_request *request = output->request;
 	struct table_columns *columns = &output->columns;
@@ -54,7 +53,7 @@ bool get_output_begin(struct get_output *output, const struct get_resource *reso
 		return false;
 	/* For a Pod, the column STATUS has the reason. */
 	if (request->is_not_ready && strcmp(resource->plural, "pods") != 0 &&
-	    !columns_add(columns, &health))
+	    !columns_add_health(columns, &output->health))
 		return false;
 	return !request->shows_labels || columns_add(columns, &labels);
 }

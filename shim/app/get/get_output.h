@@ -16,6 +16,7 @@ struct get_output {
 	int64_t now_s;
 	bool names_kinds; /* There are several resources, so tables show TYPE/NAME. */
 	bool has_printed;
+	struct object_health health; /* With --not-ready, the caller sets it for each object. */
 	/* The current resource. */
 	const struct get_resource *resource;
 	struct table_columns columns; /* those after NAME */
