@@ -93,26 +93,30 @@ json_t *fleet_report_placements(struct fleet_controller *controller, const char 
 	return list;
 }
 
-static void report_object(struct workspace *work, const struct revision_object *object,
-			  struct bytes twin, json_t *list)
+/* NULL for an object that is ready and unchanged. */
+static json_t *report_object(struct fleet_controller *controller, struct workspace *work,
+			     const struct site_slot *slot, const struct revision_object *object,
+			     struct bytes twin)
 {
 	json_t *fields = json_array(), *json = twin.size ? stored_json(twin) : NULL;
 	bool is_modified = object_is_modified(
 		work, object->key, revision_as_delivered(work, object, twin), twin, fields);
-	struct object_health health = json ? object_health_of(json) : (struct object_health){0};
+	struct object_health health =
+		json ? control_judge(controller, slot->placement, slot->site->name, json)
+		     : (struct object_health){0};
 	bool is_unknown = twin.size && !json && !object_kind_has(object->key, KIND_NO_STATUS);
 	const char *state = is_unknown ? "Unknown" : object_health_name(health.state);
+	json_t *report = NULL;
 
 	if (is_unknown)
 		TEXT_SET(health.reason, "the hub cannot decode the object");
 	if (is_modified || is_unknown || health.state != OBJECT_READY)
-		json_array_append_new(list, json_pack("{ss% ss ss sb sO}", "key", object->key.data,
-						      object->key.size, "health",
-						      twin.size ? state : "Missing", "reason",
-						      health.reason, "modified", is_modified,
-						      "fields", fields));
+		report = json_pack("{ss% ss ss sb sO}", "key", object->key.data, object->key.size,
+				   "health", twin.size ? state : "Missing", "reason", health.reason,
+				   "modified", is_modified, "fields", fields);
 	json_decref(fields);
 	json_decref(json);
+	return report;
 }
 
 static json_t *report_objects(struct fleet_controller *controller, const struct site_slot *slot)
@@ -130,7 +134,9 @@ static json_t *report_objects(struct fleet_controller *controller, const struct 
 		key = site_twin_key(&work, slot->site->name, revision->objects[i].key);
 		kv = control_get(controller, &work, &key, 1, 0);
 		if (kv)
-			report_object(&work, &revision->objects[i], kv->value, list);
+			json_array_append_new(list,
+					      report_object(controller, &work, slot,
+							    &revision->objects[i], kv->value));
 		workspace_fini(&work);
 	}
 	return list;
@@ -222,27 +228,28 @@ json_t *fleet_report_site(struct fleet_controller *controller, const char *name,
 		"The Placement does not select the site, which keeps its objects";
 	const struct tracked_placement *placement;
 	bool is_selected;
+	json_t *report;
 
 	if (!slot)
 		return NULL;
 	adopt_block(slot);
+	control_explain(controller, slot);
 	placement = slot->placement;
 	is_selected = slot->stage != PLACEMENT_NO_STAGE;
 	if (is_selected)
 		control_describe(slot, message);
 	else if (slot->receipt.request == REQUEST_REMOVE)
 		message_set(message, "The objects are removed when the site answers");
-	return unless_failed(
-		controller,
-		json_pack("{ss ss ss ss ss ss ss sb so so}", "name", name, "site", slot->site->name,
-			  "state", is_selected ? delivery_state_names[slot->state] : "Unselected",
-			  "message", message, "stage",
-			  is_selected ? placement->spec.stages[slot->stage].name : "", "revision",
-			  slot->receipt.revision, "currentRevision", placement->rollout.current,
-			  "upToDate",
-			  !is_selected || !strcmp(placement->live, placement->rollout.current),
-			  "objects", report_objects(controller, slot), "replaced",
-			  list_replaced(controller, name, NULL)));
+	report = json_pack(
+		"{ss ss ss ss ss ss ss sb so so}", "name", name, "site", slot->site->name, "state",
+		is_selected ? delivery_state_names[slot->state] : "Unselected", "message", message,
+		"stage", is_selected ? placement->spec.stages[slot->stage].name : "", "revision",
+		slot->receipt.revision, "currentRevision", placement->rollout.current, "upToDate",
+		!is_selected || !strcmp(placement->live, placement->rollout.current), "objects",
+		report_objects(controller, slot), "replaced",
+		list_replaced(controller, name, NULL));
+	control_add_unjudged(placement, report);
+	return unless_failed(controller, report);
 }
 
 json_t *fleet_report_replaced(struct fleet_controller *controller, const char *name,

@@ -86,6 +86,19 @@ static void print_warning(const char *warning)
 	plain_line(stdout, "Warning: %s.", warning);
 }
 
+static void print_unjudged(const json_t *report)
+{
+	const json_t *kinds = json_object_get(report, "unjudgedKinds");
+
+	if (json_array_size(kinds))
+		print_warning(
+			"Objects of the following kinds can count as ready although they have "
+			"failed. Add rules for them to spec.health");
+	for (size_t i = 0; i < json_array_size(kinds); i++)
+		if (json_is_string(json_array_get(kinds, i)))
+			plain_line(stdout, "  %s", json_string_value(json_array_get(kinds, i)));
+}
+
 static bool print_placement(const json_t *report)
 {
 	const json_t *stages = json_object_get(report, "stages"),
@@ -107,6 +120,7 @@ static bool print_placement(const json_t *report)
 	}
 	print_warning(object_json_text(report, "warning"));
 	print_warning(object_json_text(report, "imageWarning"));
+	print_unjudged(report);
 	return ok;
 }
 
@@ -158,5 +172,6 @@ bool status_print(const json_t *report)
 	if (!json_object_get(report, "site"))
 		return print_placement(report);
 	print_site(report);
+	print_unjudged(report);
 	return true;
 }

@@ -6,6 +6,7 @@
 #define SYNC_FLEET_CONTROL_CONTROL_H
 
 #include "shim/base/table.h"
+#include "sync/fleet/control/control_health.h"
 #include "sync/fleet/control/control_image_warning.h"
 #include "sync/fleet/control/control_images.h"
 #include "sync/fleet/control/control_revisions.h"
@@ -51,6 +52,7 @@ struct site_slot {
 	const struct fleet_revision *marked; /* `marks` has one entry for each of its objects */
 	uint8_t *marks;
 	uint8_t all_marks;
+	struct slot_health health;
 	struct job_summary jobs;
 	struct slot_images images;
 	char *blocked;	      /* why; NULL: the site is not blocked */
@@ -252,12 +254,6 @@ bool control_read_sites(struct fleet_controller *controller, struct workspace *w
 /* Handles one batch of the queue. */
 void control_inspect_sites(struct fleet_controller *controller);
 void control_free_site(struct fleet_controller *controller, struct tracked_site *site);
-
-/* --- control_health.c: the state of the objects at a site ------------------------------------- */
-
-void control_note_twin_key(struct fleet_controller *controller, struct tracked_site *site,
-			   struct bytes key);
-void control_examine(struct fleet_controller *controller, struct site_slot *slot);
 
 /* --- control_state.c, control_describe.c: the state of a site --------------------------------- */
 

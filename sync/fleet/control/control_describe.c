@@ -4,18 +4,12 @@
 
 #include "sync/fleet/control/control_jobs.h"
 
-static struct bytes first_marked(const struct site_slot *slot, unsigned mark)
-{
-	for (size_t i = 0; slot->marked && i < slot->marked->count; i++)
-		if (slot->marks[i] & mark)
-			return slot->marked->objects[i].key;
-	return BYTES_LITERAL("An object");
-}
-
 static void describe_progress(const struct site_slot *slot, char *message)
 {
 	bool has_failed = slot->all_marks & MARK_FAILED;
-	struct bytes key = first_marked(slot, has_failed ? MARK_FAILED : MARK_PROGRESSING);
+	struct bytes key = control_first_marked(slot, has_failed ? MARK_FAILED : MARK_PROGRESSING);
+	const char *detail =
+		slot->health.is_explained && slot->health.detail ? slot->health.detail : "";
 	const char *when = slot->state == DELIVERY_FAILED ? "within the progress deadline" : "yet";
 
 	if (slot->blocked)
@@ -33,11 +27,11 @@ static void describe_progress(const struct site_slot *slot, char *message)
 	else if (control_describe_jobs(slot, message))
 		return;
 	else if (has_failed)
-		message_set(message, "%.*s has failed", BYTES_ARGS(key));
+		message_set(message, "%.*s has failed%s", BYTES_ARGS(key), detail);
 	else if (slot->all_marks & MARK_UNKNOWN)
 		message_set(message,
 			    "The health of %.*s is unknown, because the hub cannot decode it",
-			    BYTES_ARGS(first_marked(slot, MARK_UNKNOWN)));
+			    BYTES_ARGS(control_first_marked(slot, MARK_UNKNOWN)));
 	else if (!(slot->all_marks & MARK_PROGRESSING) && !receipt_is_checked(&slot->receipt))
 		message_set(
 			message,
@@ -46,8 +40,13 @@ static void describe_progress(const struct site_slot *slot, char *message)
 				? ", and is disconnected"
 				: ". A site of release 0.3.0 or earlier needs 30 s for that, and "
 				  "a hub of a later release");
+	else if (!(slot->all_marks & MARK_PROGRESSING) &&
+		 (slot->health.all_notes & NOTE_MAY_BE_STALE))
+		message_set(message, "The status of %.*s may still describe the previous revision",
+			    BYTES_ARGS(control_first_marked(slot, NOTE_MAY_BE_STALE)));
 	else
-		message_set(message, "%.*s has not become ready %s", BYTES_ARGS(key), when);
+		message_set(message, "%.*s has not become ready %s%s", BYTES_ARGS(key), when,
+			    detail);
 }
 
 static void describe_state(const struct site_slot *slot, char *ret_message)
@@ -64,7 +63,7 @@ static void describe_state(const struct site_slot *slot, char *ret_message)
 		[DELIVERY_HELD] =
 			"Changes are pending approval at the site. Run kedge pending list there",
 	};
-	struct bytes key = first_marked(slot, MARK_MODIFIED);
+	struct bytes key = control_first_marked(slot, MARK_MODIFIED);
 
 	if (slot->state == DELIVERY_MODIFIED)
 		message_set(ret_message, "%.*s has a local change%s", BYTES_ARGS(key),

@@ -42,10 +42,11 @@ static const struct site_slot *choose_source(const struct tracked_placement *pla
 	return best;
 }
 
-static bool has_health(struct bytes value, enum object_health_state state)
+static bool has_health(const json_t *rules, struct bytes value, enum object_health_state state)
 {
 	json_t *json = value.size ? stored_json(value) : NULL;
-	bool has = json && object_health_of(json).state == state;
+	bool has = json &&
+		   object_health_by(&(struct health_sources){.rules = rules}, json).state == state;
 
 	json_decref(json);
 	return has;
@@ -58,9 +59,9 @@ static struct bytes status_at_halt(struct workspace *work,
 {
 	char message[FLEET_MESSAGE_BYTES];
 
-	if (has_health(twin, OBJECT_FAILED))
+	if (has_health(placement->spec.health, twin, OBJECT_FAILED))
 		return status_copy(work, fleet, twin);
-	if (!key_starts_with(key, "deployments/") || has_health(fleet, OBJECT_READY))
+	if (!key_starts_with(key, "deployments/") || has_health(NULL, fleet, OBJECT_READY))
 		return BYTES_LITERAL("");
 	control_stage_message(placement, message);
 	return status_copy_halt(work, fleet, message);
@@ -70,8 +71,8 @@ static struct bytes status_at_halt(struct workspace *work,
  * take its failure as the result of the new rollout. */
 static struct bytes status_while_open(struct workspace *work, struct bytes deployment)
 {
-	return has_health(deployment, OBJECT_FAILED) ? status_copy_withdraw(work, deployment)
-						     : BYTES_LITERAL("");
+	return has_health(NULL, deployment, OBJECT_FAILED) ? status_copy_withdraw(work, deployment)
+							   : BYTES_LITERAL("");
 }
 
 /* A ready site lacks such an object only if the object has succeeded, or did not have to run. */
@@ -101,7 +102,7 @@ static bool copy_object(struct fleet_controller *controller, struct workspace *w
 		value = status_at_halt(work, placement, key, kvs[0].value, kvs[1].value);
 	else if (placement->copied_outcome == OUTCOME_OPEN)
 		value = status_while_open(work, kvs[0].value);
-	else if (has_health(kvs[1].value, OBJECT_READY))
+	else if (has_health(placement->spec.health, kvs[1].value, OBJECT_READY))
 		value = status_copy(work, kvs[0].value, kvs[1].value);
 	else if (source && !kvs[1].mod_revision && has_run(source, key))
 		value = status_copy_succeeded(work, kvs[0].value);

@@ -2,15 +2,83 @@
 /* control_health.c - the health of a site's objects, in one byte for each.
  *
  * An object is read again only after the watch has reported it, or a revision has changed it. */
-#include "sync/fleet/control/control.h"
+#include "sync/fleet/control/control_health.h"
 
+#include "sync/fleet/control/control.h"
 #include "sync/fleet/control/control_jobs.h"
 #include "sync/fleet/objects/api_service.h"
 #include "sync/fleet/objects/object_kind.h"
+#include "sync/rules/local_rules.h"
 
 #include <stdlib.h>
 
 #define EXAMINE_BATCH 100
+#define SETTLE_MS 10000 /* A running controller reacts to a change well within this time. */
+
+/* Where the objects are from that are being judged. */
+struct judged_site {
+	struct fleet_controller *controller;
+	const struct tracked_placement *placement;
+	const char *name;
+	bool has_read_job;
+};
+
+/* --- one object ------------------------------------------------------------------------------- */
+
+static bool read_job(void *context, const char *name, json_t **ret_job)
+{
+	struct judged_site *site = context;
+	const struct rules *rules = site->controller->config.rules;
+	struct bytes key = bytes_of_string(name);
+	const struct kv *kv = NULL;
+	struct workspace work;
+	bool is_visible;
+
+	workspace_init(&work);
+	is_visible = !rule_stays_at_site(
+		rules_find(rules, WORKSPACE_JOIN(&work, rules_registry(rules), key)));
+	key = site_twin_key(&work, site->name, key);
+	if (is_visible)
+		kv = control_get(site->controller, &work, &key, 1, 0);
+	control_excuse_size(site->controller);
+	*ret_job = kv && kv->mod_revision ? stored_json(kv->value) : NULL;
+	site->has_read_job = true;
+	workspace_fini(&work);
+	return is_visible;
+}
+
+static struct object_health judge(struct judged_site *site, const json_t *object)
+{
+	const struct health_sources sources = {site->placement->spec.health, read_job, site};
+
+	return object_health_by(&sources, object);
+}
+
+struct object_health control_judge(struct fleet_controller *controller,
+				   const struct tracked_placement *placement, const char *site,
+				   const json_t *object)
+{
+	return judge(&(struct judged_site){controller, placement, site, false}, object);
+}
+
+/* --- the marks of a site ---------------------------------------------------------------------- */
+
+/* Returns whether the key may be that of a Job on which the health of an object depends. */
+static bool note_job(struct site_slot *slot, struct bytes key)
+{
+	bool matters = false;
+
+	if (!slot->marked || !key_starts_with(key, "jobs/"))
+		return false;
+	for (size_t i = 0; i < slot->marked->count; i++)
+		if ((slot->marks[i] & NOTE_HAS_JOB) &&
+		    bytes_equal(object_key_namespace(key),
+				object_key_namespace(slot->marked->objects[i].key))) {
+			slot->marks[i] |= MARK_STALE;
+			matters = true;
+		}
+	return matters;
+}
 
 void control_note_twin_key(struct fleet_controller *controller, struct tracked_site *site,
 			   struct bytes key)
@@ -28,6 +96,8 @@ void control_note_twin_key(struct fleet_controller *controller, struct tracked_s
 
 		if (object)
 			slot->marks[object - slot->marked->objects] |= MARK_STALE;
+		slot->health.is_explained &= !key_starts_with(key, "pods/");
+		matters |= note_job(slot, key);
 		matters |= object || slot->blocked || control_images_depend_on(slot, key) ||
 			   (slot->receipt.awaited.count && object_kind_has(key, KIND_RUNS_ONCE));
 	}
@@ -58,14 +128,15 @@ static bool move_marks(struct site_slot *slot, const struct fleet_revision *revi
 	return true;
 }
 
-static uint8_t mark_of(struct workspace *work, const struct revision_object *object,
-		       struct bytes twin)
+static uint8_t mark_of(struct workspace *work, struct judged_site site,
+		       const struct revision_object *object, struct bytes twin)
 {
 	uint8_t mark = object_is_modified(work, object->key,
 					  revision_as_delivered(work, object, twin), twin, NULL)
 			       ? MARK_MODIFIED
 			       : 0;
-	enum object_health_state health;
+	struct bytes group = slice_until(object->key, '/');
+	struct object_health health;
 	json_t *json;
 
 	if (!twin.size || object_kind_has(object->key, KIND_NO_STATUS))
@@ -73,11 +144,15 @@ static uint8_t mark_of(struct workspace *work, const struct revision_object *obj
 	json = stored_json(twin);
 	if (!json)
 		return mark | MARK_PROGRESSING | MARK_UNKNOWN;
-	health = object_health_of(json).state;
+	health = judge(&site, json);
 	json_decref(json);
-	return mark | (health == OBJECT_FAILED	      ? MARK_FAILED
-		       : health == OBJECT_PROGRESSING ? MARK_PROGRESSING
-						      : 0);
+	/* Built-in kinds without a rule, whose keys name no group, cannot fail. */
+	if (health.is_unjudged && memchr(group.data, '.', group.size))
+		mark |= NOTE_UNJUDGED;
+	if (health.state != OBJECT_READY)
+		mark |= health.state == OBJECT_FAILED ? MARK_FAILED : MARK_PROGRESSING;
+	return mark | (site.has_read_job ? NOTE_HAS_JOB : 0) |
+	       (health.may_be_stale ? NOTE_MAY_BE_STALE : 0);
 }
 
 /* Returns the index at which the next batch begins. */
@@ -85,6 +160,7 @@ static size_t examine_batch(struct fleet_controller *controller, struct workspac
 			    struct site_slot *slot, size_t at)
 {
 	const struct revision_object *objects = slot->marked->objects;
+	const struct judged_site site = {controller, slot->placement, slot->site->name, false};
 	size_t indexes[EXAMINE_BATCH], count = 0;
 	struct bytes keys[EXAMINE_BATCH];
 	const struct kv *kvs;
@@ -98,9 +174,10 @@ static size_t examine_batch(struct fleet_controller *controller, struct workspac
 	if (control_excuse_size(controller))
 		control_block(slot, "The objects at the site are too large to read");
 	for (size_t i = 0; kvs && i < count; i++) {
-		uint8_t mark = mark_of(work, &objects[indexes[i]], kvs[i].value);
+		uint8_t mark = mark_of(work, site, &objects[indexes[i]], kvs[i].value);
 
-		slot->marks[indexes[i]] = work->failed ? MARK_STALE : mark;
+		slot->marks[indexes[i]] =
+			work->failed || controller->has_failed ? MARK_STALE : mark;
 	}
 	return at;
 }
@@ -111,12 +188,17 @@ void control_examine(struct fleet_controller *controller, struct site_slot *slot
 	const struct fleet_revision *revision;
 
 	slot->all_marks = MARK_STALE;
+	slot->health.all_notes = 0;
+	slot->health.is_explained = false;
 	control_examine_jobs(controller, slot);
 	if (slot->stage == PLACEMENT_NO_STAGE || !receipt_confirms(&slot->receipt, current))
 		return;
 	revision = control_revision(controller, slot->placement, current);
 	if (!revision || (revision != slot->marked && !move_marks(slot, revision)))
 		return;
+	if (slot->health.rules != slot->placement->spec.health_checksum)
+		memset(slot->marks, MARK_STALE, revision->count);
+	slot->health.rules = slot->placement->spec.health_checksum;
 	for (size_t at = 0; at < revision->count && !controller->has_failed;) {
 		struct workspace work;
 
@@ -127,4 +209,22 @@ void control_examine(struct fleet_controller *controller, struct site_slot *slot
 	slot->all_marks = 0;
 	for (size_t i = 0; i < revision->count; i++)
 		slot->all_marks |= slot->marks[i];
+	slot->health.all_notes = slot->all_marks & NOTES;
+	slot->all_marks &= (uint8_t)~NOTES;
+}
+
+bool control_is_settling(const struct site_slot *slot, int64_t now_ms)
+{
+	int64_t age_ms = llabs(now_ms - slot->receipt.delivered_ms);
+
+	return (slot->health.all_notes & NOTE_MAY_BE_STALE) && age_ms < SETTLE_MS &&
+	       age_ms < slot->placement->spec.deadline_ms;
+}
+
+struct bytes control_first_marked(const struct site_slot *slot, unsigned mark)
+{
+	for (size_t i = 0; slot->marked && i < slot->marked->count; i++)
+		if (slot->marks[i] & mark)
+			return slot->marked->objects[i].key;
+	return BYTES_LITERAL("An object");
 }

@@ -141,7 +141,9 @@ static bool are_workloads_ready(const struct hook_route *route)
 		key = site_twin_key(route->work, route->delivery->site, key);
 		kv = control_get(route->controller, route->work, &key, 1, 0);
 		json = kv && kv->mod_revision ? stored_json(kv->value) : NULL;
-		are_ready = !json || object_health_of(json).state == OBJECT_READY;
+		are_ready = !json || control_judge(route->controller, route->placement,
+						   route->delivery->site, json)
+						     .state == OBJECT_READY;
 		json_decref(json);
 	}
 	return are_ready;

@@ -111,6 +111,7 @@ static void remove_slot(struct site_slot *slot)
 	placement->slots[slot->index] = placement->slots[--placement->slot_count];
 	placement->slots[slot->index]->index = slot->index;
 	free(slot->marks);
+	free(slot->health.detail);
 	free(slot->images.message);
 	free(slot->blocked);
 	free(slot);

@@ -45,7 +45,10 @@ static enum delivery_state state_of(const struct fleet_controller *controller,
 		.download = control_download_state(slot, controller->now_ms),
 		.is_catching_up =
 			hook_log_is_awaited(&slot->placement->rollout.hooks, &slot->receipt),
-		.health = health_of(slot),
+		.health = health_of(slot) == OBJECT_READY &&
+					  control_is_settling(slot, controller->now_ms)
+				  ? OBJECT_PROGRESSING
+				  : health_of(slot),
 		.is_modified = slot->all_marks & MARK_MODIFIED,
 	};
 

@@ -200,16 +200,17 @@ static json_t *make_problem(const struct site_slot *slot)
 			 delivery_state_names[slot->state], "message", message);
 }
 
-static json_t *make_problems(const struct tracked_placement *placement)
+static json_t *make_problems(struct fleet_controller *controller,
+			     const struct tracked_placement *placement)
 {
 	const struct site_slot *last = NULL;
 	json_t *problems = json_array();
 
 	for (int count = 0; count < PROBLEMS_MAX; count++) {
-		const struct site_slot *next = NULL;
+		struct site_slot *next = NULL;
 
 		for (size_t i = 0; i < placement->slot_count; i++) {
-			const struct site_slot *slot = placement->slots[i];
+			struct site_slot *slot = placement->slots[i];
 
 			if (has_problem(slot) && (!last || comes_before(last, slot)) &&
 			    (!next || comes_before(slot, next)))
@@ -217,13 +218,15 @@ static json_t *make_problems(const struct tracked_placement *placement)
 		}
 		if (!next)
 			break;
+		control_explain(controller, next);
 		json_array_append_new(problems, make_problem(next));
 		last = next;
 	}
 	return problems;
 }
 
-static json_t *make_status(const struct tracked_placement *placement, int64_t now_ms)
+static json_t *make_status(struct fleet_controller *controller,
+			   const struct tracked_placement *placement)
 {
 	const struct placement *spec = &placement->spec;
 	char message[FLEET_MESSAGE_BYTES];
@@ -241,8 +244,8 @@ static json_t *make_status(const struct tracked_placement *placement, int64_t no
 			 has_stage ? spec->stages[placement->verdict.stage].name : "", "sites",
 			 make_counts(placement->situation.counts, spec->stage_count),
 			 "sitesWithReplacedChanges", replaced, "stages", make_stages(placement),
-			 "problems", make_problems(placement), "conditions",
-			 make_conditions(placement, phase, message, now_ms));
+			 "problems", make_problems(controller, placement), "conditions",
+			 make_conditions(placement, phase, message, controller->now_ms));
 }
 
 static void add_images(struct fleet_controller *controller, struct tracked_placement *placement,
@@ -313,7 +316,8 @@ void control_write_status(struct fleet_controller *controller, struct tracked_pl
 	    !leaves_final_phase(placement))
 		return;
 	placement->next_status_ms = controller->now_ms + STATUS_PAUSE_MS;
-	status = make_status(placement, controller->now_ms);
+	status = make_status(controller, placement);
+	control_add_unjudged(placement, status);
 	add_images(controller, placement, status);
 	if (status && (placement->spec.wants_recheck ||
 		       !json_equal(status, json_object_get(placement->spec.object, "status"))))

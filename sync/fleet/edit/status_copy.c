@@ -104,17 +104,31 @@ static void set_observed(json_t *parent, const struct stored_object *twin, int64
 				 observed_at_fleet(json_integer_value(observed), twin, generation));
 }
 
+static void set_observed_in_conditions(json_t *parent, const struct stored_object *twin,
+				       int64_t generation)
+{
+	const json_t *conditions = json_object_get(parent, "conditions");
+
+	for (size_t i = 0; i < json_array_size(conditions); i++)
+		set_observed(json_array_get(conditions, i), twin, generation);
+}
+
 static struct bytes json_status(struct workspace *work, const struct stored_object *twin,
 				int64_t generation)
 {
-	json_t *object = stored_json_parse(twin->value), *condition;
+	json_t *object = stored_json_parse(twin->value);
 	json_t *status = json_object_get(object, "status");
 	struct bytes column = BYTES_LITERAL("");
-	size_t i;
 
 	set_observed(status, twin, generation);
-	json_array_foreach(json_object_get(status, "conditions"), i, condition)
-		set_observed(condition, twin, generation);
+	set_observed_in_conditions(status, twin, generation);
+	/* Routes and Gateways have conditions for each parent and each listener. */
+	for (void *at = json_object_iter(status); at; at = json_object_iter_next(status, at)) {
+		const json_t *list = json_object_iter_value(at);
+
+		for (size_t i = 0; i < json_array_size(list); i++)
+			set_observed_in_conditions(json_array_get(list, i), twin, generation);
+	}
 	if (json_is_object(status))
 		column = WORKSPACE_JOIN(work, BYTES_LITERAL("\"status\":"),
 					stored_json_print(work, status));

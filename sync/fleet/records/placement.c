@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/records/placement.h"
 
+#include "shim/base/crc32c.h"
+#include "sync/query/health_rules.h"
 #include "sync/query/label_selector.h"
 
 #include <assert.h>
@@ -150,6 +152,26 @@ static bool read_images(struct placement *placement, const json_t *json)
 	return true;
 }
 
+static int add_to_checksum(const char *text, size_t size, void *context)
+{
+	uint32_t *checksum = context;
+
+	*checksum = crc32c(*checksum, bytes_of(text, size));
+	return 0;
+}
+
+static bool read_health(struct placement *placement, const json_t *rules)
+{
+	char field[HEALTH_FIELD_BYTES];
+	const char *problem = health_rules_check(rules, field);
+
+	if (problem)
+		return refuse(placement, NULL, field, problem);
+	placement->health = rules;
+	json_dump_callback(rules, add_to_checksum, &placement->health_checksum, JSON_COMPACT);
+	return true;
+}
+
 static bool read_spec(struct placement *placement, const json_t *spec)
 {
 	const char *existing = object_json_text(spec, "existing");
@@ -170,6 +192,7 @@ static bool read_spec(struct placement *placement, const json_t *spec)
 	    !placement->deadline_ms)
 		return refuse(placement, NULL, "progressDeadline", "use a duration such as 10m");
 	return read_images(placement, json_object_get(spec, "images")) &&
+	       read_health(placement, json_object_get(spec, "health")) &&
 	       read_stages(placement, json_object_get(spec, "stages"));
 }
 
