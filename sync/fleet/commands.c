@@ -209,8 +209,8 @@ static void adopt_block(struct site_slot *slot)
 
 	message_set(label, PLACEMENT_STATE_LABEL "%s", slot->placement->name);
 	state = json_string_value(json_object_get(slot->site->labels, label));
-	if (slot->state != DELIVERY_WAITING || !slot->is_unvalidated || !state ||
-	    strcmp(state, "Blocked") != 0)
+	if ((slot->state != DELIVERY_WAITING && slot->state != DELIVERY_SCHEDULED) ||
+	    !slot->is_unvalidated || !state || strcmp(state, "Blocked") != 0)
 		return;
 	slot->state = DELIVERY_BLOCKED;
 	control_block(slot, "The fleet API server rejects an object with the site's values");
@@ -297,11 +297,53 @@ static const char *add_approval(const struct tracked_placement *placement, struc
 	return NULL;
 }
 
+/* The objects need not have been released yet, so that the command can follow their change. */
+static const char *add_urgency(const struct tracked_placement *placement, int64_t now_ms,
+			       struct rollout *rollout, char *message)
+{
+	if (!rollout->current[0])
+		return NULL;
+	TEXT_SET(rollout->urgent, placement->live);
+	rollout->urgent_ms = now_ms;
+	message_set(message,
+		    "Revision %s ignores the hours of maintenance windows. Stages and their "
+		    "approvals still apply",
+		    rollout->urgent);
+	return rollout->urgent;
+}
+
+/* The command reads no sites, so it takes the phases from the status. */
+static const char *add_skip(const struct tracked_placement *placement, struct rollout *rollout,
+			    char *message)
+{
+	const json_t *status = json_object_get(placement->spec.object, "status");
+
+	if (strcmp(rollout->current, placement->live) != 0 ||
+	    !object_json_is(status, "revision", rollout->current))
+		return NULL;
+	for (size_t i = 0; i < rollout->stage_count; i++) {
+		const json_t *shown = json_array_get(json_object_get(status, "stages"), i);
+		struct rollout_stage *stage = &rollout->stages[i];
+
+		if (stage->skips_away || !object_json_is(shown, "name", stage->name) ||
+		    !object_json_is(shown, "phase", stage_phase_names[STAGE_NEEDS_SITES]))
+			continue;
+		stage->skips_away = true;
+		message_set(
+			message,
+			"Stage %s does not wait for disconnected or frozen sites with revision %s",
+			stage->name, rollout->current);
+		return rollout->current;
+	}
+	return NULL;
+}
+
 /* The result of one attempt. */
 enum attempt { ATTEMPT_DONE, ATTEMPT_REFUSED, ATTEMPT_AGAIN };
 
 static enum attempt try_approve(struct fleet_controller *controller, struct workspace *work,
-				const char *name, const char *revision, char *message)
+				const char *name, const char *revision,
+				enum fleet_approval approval, char *message)
 {
 	struct tracked_placement *placement = load_placement(controller, name, message);
 	struct rollout rollout;
@@ -310,9 +352,15 @@ static enum attempt try_approve(struct fleet_controller *controller, struct work
 	if (!placement)
 		return ATTEMPT_REFUSED;
 	rollout = placement->rollout;
-	approved = add_approval(placement, &rollout, message);
+	if (approval == APPROVE_NOW)
+		approved = add_urgency(placement, controller->now_ms, &rollout, message);
+	else if (approval == APPROVE_SKIP_AWAY)
+		approved = add_skip(placement, &rollout, message);
+	else
+		approved = add_approval(placement, &rollout, message);
 	if (!approved)
-		message_set(message, "nothing is waiting for approval. See kedge fleet status %s",
+		message_set(message, "nothing is waiting for %s. See kedge fleet status %s",
+			    approval == APPROVE_SKIP_AWAY ? "disconnected sites" : "approval",
 			    name);
 	else if (revision && strcmp(revision, approved) != 0)
 		message_set(message, "revision %s is waiting for approval, not %s", approved,
@@ -333,14 +381,14 @@ static bool conclude(enum attempt attempt, char *message)
 }
 
 bool fleet_approve(struct fleet_controller *controller, const char *name, const char *revision,
-		   char ret_message[FLEET_MESSAGE_BYTES])
+		   enum fleet_approval approval, char ret_message[FLEET_MESSAGE_BYTES])
 {
 	enum attempt attempt = ATTEMPT_AGAIN;
 	struct workspace work;
 
 	workspace_init(&work);
 	for (int i = 0; i < ATTEMPTS_MAX && attempt == ATTEMPT_AGAIN; i++)
-		attempt = try_approve(controller, &work, name, revision, ret_message);
+		attempt = try_approve(controller, &work, name, revision, approval, ret_message);
 	workspace_fini(&work);
 	return conclude(attempt, ret_message);
 }

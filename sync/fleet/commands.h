@@ -22,10 +22,16 @@ json_t *fleet_report_site(struct fleet_controller *controller, const char *name,
 json_t *fleet_report_replaced(struct fleet_controller *controller, const char *name,
 			      char ret_message[FLEET_MESSAGE_BYTES]);
 
-/* Approves the removals or the stage that the rollout waits for, but only for `revision` unless
- * that is NULL.  On success, the message says what was approved. */
+enum fleet_approval {
+	APPROVE_NEXT,	   /* the removals or the stage that the rollout waits for */
+	APPROVE_NOW,	   /* deliveries outside the hours of windows */
+	APPROVE_SKIP_AWAY, /* passing a stage without its disconnected sites */
+};
+
+/* The approval is only for `revision`, unless that is NULL.
+ * On success, the message says what was approved. */
 bool fleet_approve(struct fleet_controller *controller, const char *name, const char *revision,
-		   char ret_message[FLEET_MESSAGE_BYTES]);
+		   enum fleet_approval approval, char ret_message[FLEET_MESSAGE_BYTES]);
 /* Records a request in the receipt of the controller's site. */
 bool fleet_request(struct fleet_controller *controller, const char *name,
 		   enum receipt_request request, char ret_message[FLEET_MESSAGE_BYTES]);

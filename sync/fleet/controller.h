@@ -11,6 +11,7 @@
 #define SYNC_FLEET_CONTROLLER_H
 
 #include "sync/fleet/layout.h"
+#include "sync/fleet/records/window.h"
 #include "sync/fleet/store.h"
 #include "sync/rules/rules.h"
 
@@ -23,6 +24,7 @@ struct fleet_config {
 	int64_t quiet_ms;	   /* how long objects must be unchanged to become a revision */
 	size_t txn_objects_max;	   /* 0: FLEET_TXN_OBJECTS_MAX */
 	const char *only_site;	   /* for commands: ignore all other sites; NULL: none is ignored */
+	struct time_zones zones;
 };
 
 struct fleet_controller;

@@ -182,7 +182,12 @@ const struct command twin_commands[] = {
 		.details = "One approval applies to one stage, or to the removals of one revision.",
 		.examples = "kedge fleet approve shop",
 		.flags = FLAGS(FLAG("--revision", "NAME",
-				    "Fail unless this is the revision that is waiting.")),
+				    "Fail unless this is the revision that is waiting."),
+			       SWITCH("--now", "Instead, let this revision ignore the hours of "
+					       "maintenance windows. Frozen sites stay frozen."),
+			       SWITCH("--skip-away",
+				      "Instead, let the stage that needs sites pass "
+				      "without those that are away, for this revision.")),
 		.traits = CONNECTS_TO_HUB | REPORTS,
 		.run = fleet_approve_run,
 	},

@@ -6,6 +6,7 @@
 #include "shim/app/config/config_values.h"
 #include "shim/app/fleet/etcd_store.h"
 #include "shim/app/fleet/stored_rules.h"
+#include "shim/app/fleet/time_zones.h"
 #include "shim/app/fleet/validator.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
@@ -183,6 +184,7 @@ static int start(struct controller_thread *thread, const struct invocation *call
 {
 	char problem[STORE_PROBLEM_BYTES];
 	struct fleet_config config = {
+		.zones = time_zones_of_system(),
 		.store = &thread->store.store,
 		.kubernetes_minor = kubernetes_minor,
 		.quiet_ms = quiet_period_ms(call),

@@ -7,6 +7,7 @@
 #include "shim/app/fleet/etcd_store.h"
 #include "shim/app/fleet/status_print.h"
 #include "shim/app/fleet/stored_rules.h"
+#include "shim/app/fleet/time_zones.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/fleet/commands.h"
@@ -42,6 +43,7 @@ static int run_session(const struct invocation *call, int (*run)(struct fleet_se
 			&(struct fleet_config){.store = &session.store.store,
 					       .rules = session.rules,
 					       .kubernetes_minor = minor,
+					       .zones = time_zones_of_system(),
 					       .only_site = session.site ? session.site : ""});
 		status = session.controller ? run(&session)
 					    : verb_cannot("out of memory", "read the fleet");
@@ -92,8 +94,8 @@ static int outcome_of(const json_t *report)
 	if (object_json_is(report, "phase", "Complete") || !strcmp(state, "Ready") ||
 	    !strcmp(state, "Modified"))
 		return EXIT_OK;
-	if (!strcmp(state, "Failed") || !strcmp(state, "Blocked") || !strcmp(state, "Unselected") ||
-	    object_json_is(report, "phase", "Deleted") ||
+	if (!strcmp(state, "Failed") || !strcmp(state, "RolledBack") || !strcmp(state, "Blocked") ||
+	    !strcmp(state, "Unselected") || object_json_is(report, "phase", "Deleted") ||
 	    object_json_is(report, "phase", "Invalid"))
 		return EXIT_FAILED;
 	for (size_t i = 0; i < json_array_size(json_object_get(report, "conditions")); i++)
@@ -203,15 +205,22 @@ static int print_change(const struct fleet_session *session)
 static int approve(struct fleet_session *session)
 {
 	const struct invocation *call = session->call;
+	enum fleet_approval approval = invocation_has(call, "--now")	     ? APPROVE_NOW
+				       : invocation_has(call, "--skip-away") ? APPROVE_SKIP_AWAY
+									     : APPROVE_NEXT;
 
 	if (!fleet_approve(session->controller, call->argument, invocation_text(call, "--revision"),
-			   session->message))
+			   approval, session->message))
 		return fail(session, "approve");
 	return print_change(session);
 }
 
 int fleet_approve_run(const struct invocation *call)
 {
+	if (invocation_has(call, "--now") && invocation_has(call, "--skip-away"))
+		return verb_usage_error(
+			call,
+			"--now cannot be used with --skip-away. Run the command once with each");
 	return run_session(call, approve);
 }
 

@@ -41,6 +41,27 @@ struct skipped_revision {
 	char live[REVISION_NAME_BYTES]; /* the finding holds while these are the live objects */
 };
 
+struct slot_rollback {
+	int64_t delivery;   /* the delivered generation that the following describe */
+	int64_t watched_ms; /* how long the hub has seen the site's objects with that delivery */
+	int64_t seen_ms;    /* when it last did, or 0 while it cannot */
+	char *obstacle;	    /* why the site cannot roll back, or NULL */
+	char revision[REVISION_NAME_BYTES]; /* to which it can, or "" */
+	bool is_wanted, is_due;
+};
+
+struct slot_window {
+	int64_t judged_ms, delivery, sequence; /* The findings hold while these are unchanged. */
+	bool only_installs; /* The current revision continues a first installation. */
+	bool is_missed;
+};
+
+struct site_window {
+	json_t *text; /* NULL: the site has no window, and the verdict is WINDOW_OPEN */
+	struct window_verdict verdict;
+	int64_t judged_ms;
+};
+
 /* One Placement at one site that it selects, or that has its receipt. */
 struct site_slot {
 	struct site_slot *next; /* of the same site */
@@ -55,9 +76,17 @@ struct site_slot {
 	struct slot_health health;
 	struct job_summary jobs;
 	struct slot_images images;
-	char *blocked;	      /* why; NULL: the site is not blocked */
-	bool is_excluded;     /* it is blocked because the hub does not replicate a namespace */
-	bool has_bad_value;   /* it is blocked by one of its own values */
+	struct stability stability,
+		stored_stability; /* The second is the last one that was read. */
+	struct slot_rollback rollback;
+	struct slot_window window;
+	int64_t downloaded; /* the sum of a sequence and `fields` for which no download is needed */
+	bool has_failed;    /* with the revision that it has, which need not be the current one */
+	bool was_settling;  /* It must be examined again when control_is_settling() ends. */
+	bool is_behind;	    /* Its stage allows a delivery that it needs. */
+	char *blocked;	    /* why; NULL: the site is not blocked */
+	bool is_excluded;   /* it is blocked because the hub does not replicate a namespace */
+	bool has_bad_value; /* it is blocked by one of its own values */
 	bool is_incompatible; /* it is blocked by its own version, definitions, classes or ranges */
 	bool is_unvalidated;  /* it needs objects with values that the store cannot validate */
 	int64_t fields;	      /* as in the receipt, but of the present values */
@@ -84,6 +113,7 @@ struct tracked_site {
 	json_t *labels;
 	json_t *namespaces; /* the list that the hub replicates, as a string; NULL: all */
 	char values[REVISION_NAME_BYTES];
+	struct site_window window;
 	struct site_slot *slots;
 	char name[];
 };
@@ -257,6 +287,7 @@ void control_free_site(struct fleet_controller *controller, struct tracked_site 
 
 /* --- control_state.c, control_describe.c: the state of a site --------------------------------- */
 
+enum object_health_state control_health_of(const struct site_slot *slot);
 bool control_needs_refresh(const struct site_slot *slot);
 /* Updates the state of each slot, and the counts of each stage. */
 void control_count(struct fleet_controller *controller, struct tracked_placement *placement);
@@ -277,6 +308,8 @@ bool control_accepts_secrets(struct fleet_controller *controller, struct workspa
 /* Finds out, without writing, whether the current revision could be delivered. */
 void control_rehearse(struct fleet_controller *controller, struct site_slot *slot,
 		      const struct site_view *view);
+/* false: the site needs no delivery.  Its window does not matter here. */
+bool control_find_target(const struct site_slot *slot, struct rollout_target *ret_target);
 /* Returns whether it wrote to a twin. */
 bool control_deliver(struct fleet_controller *controller, struct tracked_placement *placement);
 

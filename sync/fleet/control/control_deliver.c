@@ -6,6 +6,9 @@
 #include "sync/fleet/control/control_fields.h"
 #include "sync/fleet/control/control_hooks.h"
 #include "sync/fleet/control/control_jobs.h"
+#include "sync/fleet/control/control_rollback.h"
+#include "sync/fleet/control/control_stability.h"
+#include "sync/fleet/control/control_window.h"
 #include "sync/fleet/mistakes.h"
 
 #include <assert.h>
@@ -42,8 +45,7 @@ static bool is_skipped(const struct site_slot *slot, const char *revision)
 	       !strcmp(slot->skipped.live, slot->placement->live);
 }
 
-/* false: the site needs no delivery. */
-static bool find_target(const struct site_slot *slot, struct rollout_target *ret_target)
+bool control_find_target(const struct site_slot *slot, struct rollout_target *ret_target)
 {
 	const struct tracked_placement *placement = slot->placement;
 	const struct receipt *receipt = &slot->receipt;
@@ -57,11 +59,16 @@ static bool find_target(const struct site_slot *slot, struct rollout_target *ret
 		return is_removal || (fleet_mistake(PRUNE_UNSELECTED) && receipt->revision[0]);
 	if (placement->spec.is_paused || !placement->rollout.current[0])
 		return false;
+	if (control_must_roll_back(slot)) {
+		ret_target->revision = slot->rollback.revision;
+		return true;
+	}
 	if (hook_log_is_awaited(&placement->rollout.hooks, receipt) &&
 	    receipt->request != REQUEST_RESET)
 		return false;
 	*ret_target = rollout_target_of(&placement->rollout, (size_t)slot->stage, receipt);
-	if (is_skipped(slot, ret_target->revision))
+	if (is_skipped(slot, ret_target->revision) ||
+	    (control_has_rejected(slot) && placement->situation.is_withdrawn))
 		*ret_target = (struct rollout_target){receipt->revision, receipt->sequence};
 	if (strcmp(ret_target->revision, receipt->revision) != 0 ||
 	    control_may_deliver_fields(slot) ||
@@ -72,17 +79,49 @@ static bool find_target(const struct site_slot *slot, struct rollout_target *ret
 	       (slot->state != DELIVERY_FAILED || receipt->request == REQUEST_RESET);
 }
 
-static bool needs_delivery(const struct site_slot *slot)
+static bool needs_delivery(const struct fleet_controller *controller, const struct site_slot *slot)
 {
 	struct rollout_target target;
 
-	return find_target(slot, &target) && !control_awaits_images(slot, target.revision);
+	return control_find_target(slot, &target) &&
+	       control_window_for(slot, target, controller->now_ms) == WINDOW_OPEN &&
+	       (control_must_roll_back(slot) || !control_awaits_images(slot, target.revision));
 }
 
-static bool needs_holders(const struct site_slot *slot)
+/* Whether a site that waits for its window has yet to begin the download of images. */
+static bool needs_early_download(const struct fleet_controller *controller,
+				 const struct site_slot *slot)
 {
-	return slot->images.needs_write && slot->stage != PLACEMENT_NO_STAGE &&
-	       !slot->placement->spec.is_paused;
+	struct rollout_target target;
+
+	return slot->placement->spec.images.helper && slot->site->window.text &&
+	       control_find_target(slot, &target) &&
+	       control_window_for(slot, target, controller->now_ms) == WINDOW_CLOSED &&
+	       slot->downloaded != target.sequence + slot->fields &&
+	       strcmp(slot->receipt.images.download, target.revision) != 0;
+}
+
+static bool needs_holders(const struct fleet_controller *controller, const struct site_slot *slot)
+{
+	return (slot->images.needs_write || needs_early_download(controller, slot)) &&
+	       slot->stage != PLACEMENT_NO_STAGE && !slot->placement->spec.is_paused;
+}
+
+/* Returns whether the notes differ from those in the slot's receipt, and must be stored. */
+static bool take_notes(const struct fleet_controller *controller, const struct site_slot *slot,
+		       struct receipt_notes *ret_notes)
+{
+	bool has_news;
+
+	*ret_notes = slot->receipt.notes;
+	if (slot->stage == PLACEMENT_NO_STAGE || slot->site->is_disconnected ||
+	    (slot->all_marks & MARK_STALE))
+		return false;
+	has_news = control_note_stability(slot, ret_notes);
+	has_news |= control_note_arrival(slot, controller->now_ms, ret_notes);
+	if (slot->placement->spec.rolls_back)
+		has_news |= control_note_good(slot, controller->now_ms, ret_notes);
+	return has_news;
 }
 
 static bool take_room(int64_t *room, const struct site_slot *slot)
@@ -107,14 +146,17 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 				      const struct site_slot *slot)
 {
 	const struct receipt *receipt = &slot->receipt;
+	struct receipt_notes notes;
 
 	if (!control_is_due(controller, slot->retry_ms) || slot->site->has_partial_twin)
 		return ACTION_NONE;
 	if (cancels_removal(slot) || control_must_offer_fields(slot))
 		return ACTION_ASK;
-	if (slot->jobs.has_success && !receipt->applying[0])
+	if (!receipt->applying[0] &&
+	    (slot->jobs.has_success || take_notes(controller, slot, &notes)))
 		return ACTION_RECORD;
-	if (slot->blocked || (!needs_delivery(slot) && !needs_holders(slot)))
+	if (slot->blocked ||
+	    (!needs_delivery(controller, slot) && !needs_holders(controller, slot)))
 		return ACTION_NONE;
 	if (receipt->applying[0] && slot->may_continue)
 		return ACTION_WRITE;
@@ -129,9 +171,12 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 	return slot->site->is_disconnected ? ACTION_NONE : ACTION_WRITE;
 }
 
-static bool has_room(struct stage_room *room, const struct site_slot *slot, enum slot_action action)
+static bool has_room(const struct fleet_controller *controller, struct stage_room *room,
+		     const struct site_slot *slot, enum slot_action action)
 {
-	if (action == ACTION_RECORD || (action != ACTION_NONE && !needs_delivery(slot)))
+	if (action == ACTION_RECORD ||
+	    (action != ACTION_NONE &&
+	     (!needs_delivery(controller, slot) || control_must_roll_back(slot))))
 		return true;
 	if (action == ACTION_ASK)
 		return slot->site->is_disconnected || cancels_removal(slot) ||
@@ -176,7 +221,7 @@ static void choose_sites(struct delivery_batch *batch)
 			const struct site_slot *slot = placement->slots[i];
 
 			if (wanted_action(batch->controller, slot) == action &&
-			    has_room(&room, slot, action))
+			    has_room(batch->controller, &room, slot, action))
 				batch->views[batch->view_count++] =
 					(struct site_view){.site = slot->site};
 		}
@@ -252,10 +297,13 @@ static void assert_may_begin(const struct site_slot *slot, const char *revision,
 		fleet_assert(receipt->request == REQUEST_REMOVE && !revision[0]);
 		return;
 	}
-	/* Invariants 3 and 7: the stage allows the revision, and the site does not step back. */
+	/* Invariants 3 and 7: the stage allows the revision, and the site steps back only
+	 * in a rollback. */
 	stage = &rollout->stages[slot->stage];
 	fleet_assert(!slot->placement->spec.is_paused);
-	if (strcmp(revision, receipt->revision) != 0) {
+	if (control_has_rejected(slot) && receipt->request == REQUEST_RESET)
+		return;
+	if (strcmp(revision, receipt->revision) != 0 && !control_must_roll_back(slot)) {
 		fleet_assert(!strcmp(revision, stage->is_open ? rollout->current : stage->passed));
 		fleet_assert(stage->is_open || receipt->sequence < stage->passed_sequence);
 	}
@@ -265,13 +313,15 @@ static bool plan_objects(struct fleet_controller *controller, struct workspace *
 			 struct site_slot *slot, struct site_delivery *delivery,
 			 struct site_plan *plan)
 {
+	bool is_early = needs_early_download(controller, slot);
+	bool is_rollback = control_must_roll_back(slot);
 	struct rollout_target target;
 	enum image_gate gate;
 
 	*plan = (struct site_plan){.txn = {.work = work}};
-	if (!needs_delivery(slot))
+	if (!needs_delivery(controller, slot) && !is_early)
 		return control_plan_images(controller, slot, *delivery, plan);
-	find_target(slot, &target);
+	control_find_target(slot, &target);
 	assert(!slot->blocked);
 	if (!slot->receipt.applying[0])
 		assert_may_begin(slot, target.revision, controller->now_ms);
@@ -282,15 +332,37 @@ static bool plan_objects(struct fleet_controller *controller, struct workspace *
 		TEXT_SET(slot->skipped.live, slot->placement->live);
 		return false;
 	}
-	gate = control_gate_images(controller, slot, target.revision, delivery, plan);
-	if (gate != GATE_OPEN)
+	/* The site still holds the images of its good revision, and is broken while it waits. */
+	gate = is_rollback ? GATE_OPEN
+			   : control_gate_images(controller, slot, target.revision, delivery, plan);
+	if (is_early && gate == GATE_OPEN)
+		slot->downloaded = target.sequence + slot->fields;
+	if (gate != GATE_OPEN || is_early)
 		return gate == GATE_WRITE;
+	if (!slot->receipt.applying[0] && slot->stage != PLACEMENT_NO_STAGE) {
+		control_begin_undoable(controller, work, slot, delivery);
+		control_begin_in_window(slot, target, delivery);
+	}
+	delivery->is_intermediate |= is_rollback; /* Its revision must be stored too. */
 	site_plan_make(work, delivery, plan);
 	if (plan->kind == PLAN_BLOCKED)
 		control_block(slot, plan->message);
 	return plan->kind == PLAN_WRITE &&
 	       control_plan_hooks(controller, slot->placement, delivery, plan) &&
 	       (!plan->saves.put_count || control_commit_one(controller, &plan->saves));
+}
+
+/* A record does not raise the receipt's generation, so the site does not answer it. */
+static bool plan_record(struct fleet_controller *controller, struct workspace *work,
+			struct site_slot *slot, const struct site_delivery *delivery,
+			struct site_plan *plan)
+{
+	if (slot->jobs.has_success)
+		return control_plan_results(controller, work, slot, delivery, plan);
+	*plan = (struct site_plan){.txn = {.work = work}, .receipt = delivery->receipt};
+	take_notes(controller, slot, &plan->receipt.notes);
+	site_plan_put_receipt(&plan->txn, delivery, &plan->receipt);
+	return true;
 }
 
 /* Returns the memory that the plan holds. */
@@ -304,7 +376,7 @@ static size_t plan_site(struct delivery_batch *batch, const struct site_view *vi
 	struct site_plan plan;
 	bool is_planned;
 
-	if (!slot || !has_room(&batch->room, slot, action))
+	if (!slot || !has_room(batch->controller, &batch->room, slot, action))
 		return 0;
 	assert(batch->count < batch->view_count && action != ACTION_NONE);
 	workspace_init(work);
@@ -313,8 +385,10 @@ static size_t plan_site(struct delivery_batch *batch, const struct site_view *vi
 		delivery.receipt.request = REQUEST_NONE;
 	if (action == ACTION_ASK && control_must_offer_fields(slot))
 		control_offer_fields(slot, &delivery.receipt);
+	if (action == ACTION_ASK && needs_delivery(controller, slot))
+		control_ask_in_window(slot, &delivery);
 	if (action == ACTION_RECORD)
-		is_planned = control_plan_results(controller, work, slot, &delivery, &plan);
+		is_planned = plan_record(controller, work, slot, &delivery, &plan);
 	else if (action == ACTION_ASK)
 		is_planned = plan_question(controller, work, &delivery, &plan);
 	else
@@ -337,6 +411,18 @@ static size_t plan_site(struct delivery_batch *batch, const struct site_view *vi
 }
 
 /* --- writing ---------------------------------------------------------------------------------- */
+
+static void log_notes(const struct site_slot *slot, const struct receipt_notes *notes)
+{
+	if (notes->rejected && !slot->receipt.notes.rejected)
+		log_warn("fleet: rolling a failed site back",
+			 LOG_STRING("placement", slot->placement->name),
+			 LOG_STRING("site", slot->site->name), LOG_STRING("revision", notes->good));
+	if (notes->late_ms > slot->receipt.notes.late_ms)
+		log_warn("fleet: a delivery arrived after the end of its window",
+			 LOG_STRING("placement", slot->placement->name),
+			 LOG_STRING("site", slot->site->name));
+}
 
 static void take_result(struct delivery_batch *batch, size_t index)
 {
@@ -363,6 +449,9 @@ static void take_result(struct delivery_batch *batch, size_t index)
 	if (receipt->fields != slot->receipt.fields)
 		slot->fields = receipt->fields;
 	slot->may_continue |= receipt->delivered_generation > slot->receipt.delivered_generation;
+	log_notes(slot, &receipt->notes);
+	if (receipt->delivered_generation != slot->receipt.delivered_generation)
+		slot->all_marks = MARK_STALE;
 	slot->receipt = *receipt;
 }
 

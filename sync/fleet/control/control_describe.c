@@ -3,6 +3,9 @@
 #include "sync/fleet/control/control.h"
 
 #include "sync/fleet/control/control_jobs.h"
+#include "sync/fleet/control/control_rollback.h"
+#include "sync/fleet/control/control_stability.h"
+#include "sync/fleet/control/control_window.h"
 
 static void describe_progress(const struct site_slot *slot, char *message)
 {
@@ -10,7 +13,10 @@ static void describe_progress(const struct site_slot *slot, char *message)
 	struct bytes key = control_first_marked(slot, has_failed ? MARK_FAILED : MARK_PROGRESSING);
 	const char *detail =
 		slot->health.is_explained && slot->health.detail ? slot->health.detail : "";
-	const char *when = slot->state == DELIVERY_FAILED ? "within the progress deadline" : "yet";
+	const char *when =
+		slot->state == DELIVERY_FAILED && (slot->has_failed || !control_has_rejected(slot))
+			? "within the progress deadline"
+			: "yet";
 
 	if (slot->blocked)
 		message_set(message, "%s", slot->blocked);
@@ -26,6 +32,11 @@ static void describe_progress(const struct site_slot *slot, char *message)
 							   : "");
 	else if (control_describe_jobs(slot, message))
 		return;
+	else if (slot->has_failed && slot->stability.relapses >= RELAPSES_MAX)
+		message_set(message,
+			    "The site has stopped being ready %d times during the soak time. Look "
+			    "for Pods that keep restarting",
+			    RELAPSES_MAX);
 	else if (has_failed)
 		message_set(message, "%.*s has failed%s", BYTES_ARGS(key), detail);
 	else if (slot->all_marks & MARK_UNKNOWN)
@@ -45,8 +56,8 @@ static void describe_progress(const struct site_slot *slot, char *message)
 		message_set(message, "The status of %.*s may still describe the previous revision",
 			    BYTES_ARGS(control_first_marked(slot, NOTE_MAY_BE_STALE)));
 	else
-		message_set(message, "%.*s has not become ready %s%s", BYTES_ARGS(key), when,
-			    detail);
+		message_set(message, "%.*s has not become ready %s%s%s", BYTES_ARGS(key),
+			    control_was_ready(slot) ? "again " : "", when, detail);
 }
 
 static void describe_state(const struct site_slot *slot, char *ret_message)
@@ -64,8 +75,21 @@ static void describe_state(const struct site_slot *slot, char *ret_message)
 			"Changes are pending approval at the site. Run kedge pending list there",
 	};
 	struct bytes key = control_first_marked(slot, MARK_MODIFIED);
+	const struct window_verdict *window = &slot->site->window.verdict;
+	char time[KUBE_TIME_BYTES];
 
-	if (slot->state == DELIVERY_MODIFIED)
+	kube_time(window->until_ms, time);
+	if (slot->state == DELIVERY_SCHEDULED)
+		message_set(ret_message,
+			    "The site waits for its maintenance window, which opens at %s", time);
+	else if (slot->state == DELIVERY_AWAY && window->state == WINDOW_FROZEN)
+		message_set(ret_message,
+			    "The site is frozen, because its annotation " WINDOW_ANNOTATION
+			    " is never");
+	else if (slot->state == DELIVERY_BLOCKED && window->state == WINDOW_INVALID &&
+		 !slot->blocked)
+		ret_message[0] = 0;
+	else if (slot->state == DELIVERY_MODIFIED)
 		message_set(ret_message, "%.*s has a local change%s", BYTES_ARGS(key),
 			    slot->receipt.kept ? ", and a local value won over the revision" : "");
 	else if (slot->site->has_partial_twin &&
@@ -81,13 +105,30 @@ static void describe_state(const struct site_slot *slot, char *ret_message)
 									  : texts[slot->state]);
 }
 
+static void append(char *message, const char *sentence)
+{
+	char old[FLEET_MESSAGE_BYTES];
+
+	TEXT_SET(old, message);
+	message_set(message, "%s%s%s", old, old[0] && sentence[0] ? ". " : "", sentence);
+}
+
 void control_describe(const struct site_slot *slot, char ret_message[FLEET_MESSAGE_BYTES])
 {
 	bool has_note = slot->images.message && !slot->blocked && slot->state != DELIVERY_WAITING &&
 			slot->state != DELIVERY_AWAY;
-	char state[FLEET_MESSAGE_BYTES];
+	char sentence[FLEET_MESSAGE_BYTES];
 
-	describe_state(slot, state);
-	message_set(ret_message, "%s%s%s", state, has_note ? ". " : "",
-		    has_note ? slot->images.message : "");
+	describe_state(slot, ret_message);
+	if (slot->has_failed && slot->state != DELIVERY_FAILED) {
+		message_set(sentence, "It still has revision %s, which has failed there",
+			    receipt_latest(&slot->receipt));
+		append(ret_message, sentence);
+	}
+	control_describe_rollback(slot, sentence);
+	append(ret_message, sentence);
+	control_describe_window(slot, sentence);
+	append(ret_message, sentence);
+	if (has_note)
+		append(ret_message, slot->images.message);
 }

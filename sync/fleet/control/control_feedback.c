@@ -18,7 +18,8 @@ static int rank_as_source(const struct site_slot *slot, enum rollout_outcome out
 	if (slot->stage == PLACEMENT_NO_STAGE)
 		return 0;
 	if (outcome == OUTCOME_HALTED)
-		return slot->state == DELIVERY_FAILED && (slot->all_marks & MARK_FAILED);
+		return slot->state == DELIVERY_FAILED && (slot->all_marks & MARK_FAILED) &&
+		       !strcmp(slot->receipt.revision, slot->placement->rollout.current);
 	return slot->state == DELIVERY_READY ? 2 : slot->state == DELIVERY_MODIFIED;
 }
 

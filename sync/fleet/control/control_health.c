@@ -6,6 +6,7 @@
 
 #include "sync/fleet/control/control.h"
 #include "sync/fleet/control/control_jobs.h"
+#include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/objects/api_service.h"
 #include "sync/fleet/objects/object_kind.h"
 #include "sync/rules/local_rules.h"
@@ -184,16 +185,19 @@ static size_t examine_batch(struct fleet_controller *controller, struct workspac
 
 void control_examine(struct fleet_controller *controller, struct site_slot *slot)
 {
-	const char *current = slot->placement->rollout.current;
+	const struct receipt *receipt = &slot->receipt;
 	const struct fleet_revision *revision;
 
 	slot->all_marks = MARK_STALE;
 	slot->health.all_notes = 0;
 	slot->health.is_explained = false;
 	control_examine_jobs(controller, slot);
-	if (slot->stage == PLACEMENT_NO_STAGE || !receipt_confirms(&slot->receipt, current))
+	if (slot->stage == PLACEMENT_NO_STAGE || !receipt_confirms(receipt, receipt->revision))
 		return;
-	revision = control_revision(controller, slot->placement, current);
+	/* A rollback leaves the objects that only the failed revision has, and they may be broken. */
+	revision = control_revision(controller, slot->placement,
+				    control_is_rolled_back(slot) ? receipt->notes.good
+								 : receipt->revision);
 	if (!revision || (revision != slot->marked && !move_marks(slot, revision)))
 		return;
 	if (slot->health.rules != slot->placement->spec.health_checksum)

@@ -84,7 +84,6 @@ static bool must_download(const struct holder_survey *survey, bool switches)
 		!strcmp(images->download, survey->goal_name));
 }
 
-/* The health of a site is known only for the current revision. */
 static bool is_good(const struct site_slot *slot)
 {
 	const struct rollout *rollout = &slot->placement->rollout;

@@ -8,6 +8,7 @@
 #include "sync/fleet/control/control_fields.h"
 #include "sync/fleet/control/control_hooks.h"
 #include "sync/fleet/control/control_removals.h"
+#include "sync/fleet/control/control_rollback.h"
 
 struct site_delivery control_delivery(const struct fleet_controller *controller,
 				      const struct site_slot *slot, const struct site_view *view)
@@ -139,7 +140,10 @@ void control_rehearse(struct fleet_controller *controller, struct site_slot *slo
 		return;
 	if (receipt->applying[0])
 		target.revision = receipt->applying;
+	else if (control_must_roll_back(slot))
+		target = (struct rollout_target){slot->rollback.revision, receipt->sequence};
 	else if (!receipt_is_answered(receipt) ||
+		 (control_has_rejected(slot) && !receipt->request) ||
 		 (!strcmp(receipt->revision, rollout->current) && !control_needs_refresh(slot) &&
 		  !control_has_new_fields(slot)))
 		return;

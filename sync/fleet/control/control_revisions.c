@@ -252,6 +252,9 @@ static bool is_used(const struct tracked_placement *placement, const char *name,
 
 		if (!strcmp(slot->receipt.revision, name) ||
 		    !strcmp(slot->receipt.applying, name) ||
+		    !strcmp(slot->receipt.notes.good, name) ||
+		    !strcmp(slot->receipt.notes.migrated, name) ||
+		    !strcmp(slot->rollback.revision, name) ||
 		    (slot->marked && !strcmp(slot->marked->name, name)))
 			return true;
 	}
@@ -298,13 +301,14 @@ static size_t delete_if_unused(struct fleet_controller *controller, struct works
 }
 
 /* Only a receipt refers to an intermediate revision, and its cached copy may be one write old. */
-static bool may_begin_hook(const struct fleet_controller *controller,
-			   const struct tracked_placement *placement)
+static bool may_begin_intermediate(const struct fleet_controller *controller,
+				   const struct tracked_placement *placement)
 {
 	for (size_t i = 0; i < placement->slot_count; i++) {
 		const struct receipt *receipt = &placement->slots[i]->receipt;
 
-		if (hook_log_is_ahead(&placement->rollout.hooks, receipt, INT64_MAX) &&
+		if ((hook_log_is_ahead(&placement->rollout.hooks, receipt, INT64_MAX) ||
+		     (placement->spec.rolls_back && receipt->notes.good[0])) &&
 		    receipt_is_fresh(receipt, controller->now_ms))
 			return true;
 	}
@@ -323,7 +327,7 @@ void control_clean_revisions(struct fleet_controller *controller,
 		return;
 	placement->next_cleanup_ms = controller->now_ms + CLEANUP_PAUSE_MS;
 	trim_cache(placement);
-	if (may_begin_hook(controller, placement))
+	if (may_begin_intermediate(controller, placement))
 		return;
 	workspace_init(&work);
 	range = control_prefix(&work, control_revision_key(&work, placement, ""));

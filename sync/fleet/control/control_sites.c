@@ -5,6 +5,8 @@
 #include "shim/base/crc32c.h"
 #include "shim/base/grow.h"
 #include "sync/fleet/control/control_fields.h"
+#include "sync/fleet/control/control_stability.h"
+#include "sync/fleet/control/control_window.h"
 #include "sync/fleet/plan/site_checks.h"
 #include "sync/kube/site_card.h"
 
@@ -112,6 +114,7 @@ static void remove_slot(struct site_slot *slot)
 	placement->slots[slot->index]->index = slot->index;
 	free(slot->marks);
 	free(slot->health.detail);
+	free(slot->rollback.obstacle);
 	free(slot->images.message);
 	free(slot->blocked);
 	free(slot);
@@ -126,6 +129,7 @@ void control_free_site(struct fleet_controller *controller, struct tracked_site 
 	table_remove(&controller->sites, &site->node);
 	json_decref(site->labels);
 	json_decref(site->namespaces);
+	json_decref(site->window.text);
 	free(site);
 }
 
@@ -133,6 +137,7 @@ void control_block(struct site_slot *slot, const char *message)
 {
 	free(slot->blocked);
 	slot->blocked = message ? strdup(message) : NULL;
+	slot->is_incompatible &= message != NULL;
 }
 
 /* --- reading sites ---------------------------------------------------------------------------- */
@@ -157,7 +162,8 @@ static bool has_state(const json_t *object, enum card_state state)
 }
 
 /* Returns whether the site has joined and has a twin. */
-static bool take_site(struct workspace *work, struct site_view *view)
+static bool take_site(const struct fleet_controller *controller, struct workspace *work,
+		      struct site_view *view)
 {
 	json_t *object = stored_json_parse(view->object.value);
 	json_t *labels = object_json_at(object, "metadata.labels");
@@ -187,6 +193,7 @@ static bool take_site(struct workspace *work, struct site_view *view)
 	/* Sites began to report their health and to separate revisions in the same release. */
 	site->separates_revisions = healthy && (!object_json_is(healthy, "status", "Unknown") ||
 						object_json_is(healthy, "reason", "NotChecked"));
+	control_take_window(controller, site, json_object_get(annotations, WINDOW_ANNOTATION));
 	view->values = site_values_of(work, site->name, annotations);
 	TEXT_SET(site->values, view->values.hash);
 	json_decref(object);
@@ -314,7 +321,7 @@ bool control_read_sites(struct fleet_controller *controller, struct workspace *w
 	if (!fill_views(controller, work, views, count) && control_excuse_size(controller))
 		fill_views_singly(controller, work, views, count);
 	for (size_t i = 0; i < count && !controller->has_failed; i++) {
-		bool has_twin = take_site(work, &views[i]);
+		bool has_twin = take_site(controller, work, &views[i]);
 
 		for (struct tracked_placement *placement = controller->placements; placement;
 		     placement = placement->next)
@@ -331,7 +338,7 @@ static void finish_inspection(struct fleet_controller *controller, const struct 
 
 	assert(site->is_queued && site == controller->queue_first);
 	for (struct site_slot *slot = site->slots; slot; slot = slot->next) {
-		control_examine(controller, slot);
+		control_examine_stability(controller, slot);
 		control_examine_images(controller, slot, view);
 		control_rehearse(controller, slot, view);
 	}

@@ -3,6 +3,7 @@
 #include "sync/fleet/control/control.h"
 
 #include "shim/base/log.h"
+#include "sync/fleet/control/control_window.h"
 #include "sync/kube/object.h"
 
 #define STATUS_PAUSE_MS 1000
@@ -19,13 +20,55 @@ static const char *const count_names[DELIVERY_STATES] = {
 	[DELIVERY_FAILED] = "failed",
 };
 
+static void describe_progress(const struct placement_stage *stage,
+			      const struct stage_counts *counts, char *message)
+{
+	const int64_t *states = counts->states;
+	char rest[FLEET_MESSAGE_BYTES] = "";
+
+	if (counts->recovering)
+		message_set(rest, " and %lld recovering", (long long)counts->recovering);
+	else if (states[DELIVERY_DOWNLOADING])
+		message_set(rest, " and %lld downloading images",
+			    (long long)states[DELIVERY_DOWNLOADING]);
+	else if (states[DELIVERY_SCHEDULED])
+		message_set(rest, " and %lld waiting for a maintenance window",
+			    (long long)states[DELIVERY_SCHEDULED]);
+	message_set(message, "Stage %s is in progress, with %lld of %lld sites ready%s",
+		    stage->name, (long long)counts->ready, (long long)counts->selected, rest);
+}
+
+static void describe_shortage(const struct tracked_placement *placement, char *message)
+{
+	const struct placement_stage *stage = &placement->spec.stages[placement->verdict.stage];
+	const struct stage_counts *counts = &placement->situation.counts[placement->verdict.stage];
+	long long ready = counts->ready, needed = rollout_sites_needed(stage, counts);
+	char advice[FLEET_MESSAGE_BYTES] = "";
+
+	if (counts->states[DELIVERY_AWAY] + counts->ready_disconnected > counts->skipped)
+		message_set(advice,
+			    ". To go on without the sites that are away, run: kedge fleet approve "
+			    "%s --skip-away",
+			    placement->name);
+	if (ready >= needed)
+		message_set(message,
+			    "Stage %s has soaked, but %lld of its %lld ready sites are "
+			    "disconnected, and minReady needs %lld connected ones%s",
+			    stage->name, (long long)counts->ready_disconnected, ready, needed,
+			    advice);
+	else
+		message_set(message,
+			    "Stage %s has %lld of %lld sites ready, and minReady needs %lld%s",
+			    stage->name, ready, (long long)counts->selected, needed, advice);
+}
+
 void control_stage_message(const struct tracked_placement *placement,
 			   char ret_message[FLEET_MESSAGE_BYTES])
 {
 	size_t index = placement->verdict.stage;
 	const struct placement_stage *stage = &placement->spec.stages[index];
 	const struct stage_counts *counts = &placement->situation.counts[index];
-	long long failed = counts->states[DELIVERY_FAILED] + counts->states[DELIVERY_BLOCKED];
+	long long failed = rollout_failures(counts);
 	enum stage_phase phase = placement->verdict.phases[index];
 	char end[KUBE_TIME_BYTES];
 
@@ -42,6 +85,11 @@ void control_stage_message(const struct tracked_placement *placement,
 		message_set(ret_message,
 			    "Stage %s needs approval. To start it, run: kedge fleet approve %s",
 			    stage->name, placement->name);
+	else if (phase == STAGE_SOAKING && counts->unsettled)
+		message_set(ret_message,
+			    "Stage %s is soaking at least until %s. %lld of its sites were not "
+			    "ready for a while, and must stay ready now",
+			    stage->name, end, (long long)counts->unsettled);
 	else if (phase == STAGE_SOAKING)
 		message_set(ret_message, "Stage %s is soaking until %s", stage->name, end);
 	else if (!counts->selected)
@@ -49,27 +97,10 @@ void control_stage_message(const struct tracked_placement *placement,
 			    "Stage %s has no sites. Check the selectors against kubectl get sites "
 			    "--show-labels",
 			    stage->name);
-	else if (phase == STAGE_PROGRESSING && counts->states[DELIVERY_DOWNLOADING])
-		message_set(ret_message,
-			    "Stage %s is in progress, with %lld of %lld sites ready and %lld "
-			    "downloading images",
-			    stage->name, (long long)counts->ready, (long long)counts->selected,
-			    (long long)counts->states[DELIVERY_DOWNLOADING]);
 	else if (phase == STAGE_PROGRESSING)
-		message_set(ret_message, "Stage %s is in progress, with %lld of %lld sites ready",
-			    stage->name, (long long)counts->ready, (long long)counts->selected);
-	else if (phase == STAGE_NEEDS_SITES && counts->ready >= rollout_sites_needed(stage, counts))
-		message_set(
-			ret_message,
-			"Stage %s has soaked, but %lld of its %lld ready sites are disconnected, "
-			"and minReady needs %lld connected ones",
-			stage->name, (long long)counts->ready_disconnected,
-			(long long)counts->ready, (long long)rollout_sites_needed(stage, counts));
+		describe_progress(stage, counts, ret_message);
 	else
-		message_set(ret_message,
-			    "Stage %s has %lld of %lld sites ready, and minReady needs %lld",
-			    stage->name, (long long)counts->ready, (long long)counts->selected,
-			    (long long)rollout_sites_needed(stage, counts));
+		describe_shortage(placement, ret_message);
 }
 
 static const char *find_phase(const struct tracked_placement *placement, char *message)
@@ -143,7 +174,9 @@ static json_t *make_counts(const struct stage_counts *counts, size_t stage_count
 			sum.states[j] += counts[i].states[j];
 	}
 	/* Clients rely on the counts that they know to add up. */
-	sum.states[DELIVERY_WAITING] += sum.states[DELIVERY_DOWNLOADING];
+	sum.states[DELIVERY_WAITING] +=
+		sum.states[DELIVERY_DOWNLOADING] + sum.states[DELIVERY_SCHEDULED];
+	sum.states[DELIVERY_FAILED] += sum.states[DELIVERY_ROLLED_BACK];
 	json = json_pack("{sI}", "selected", (json_int_t)sum.selected);
 	for (size_t j = 0; j < DELIVERY_STATES; j++)
 		if (count_names[j])
@@ -177,7 +210,8 @@ static bool has_problem(const struct site_slot *slot)
 {
 	return slot->stage != PLACEMENT_NO_STAGE &&
 	       (slot->state >= DELIVERY_HELD || slot->state == DELIVERY_MODIFIED ||
-		slot->receipt.replaced || lacks_images(slot));
+		slot->receipt.replaced || lacks_images(slot) || slot->has_failed ||
+		control_cannot_use_window(slot) || slot->receipt.notes.late_ms);
 }
 
 /* The worst states first, and then by name, so that two controllers write the same list. */
@@ -268,6 +302,27 @@ static void add_images(struct fleet_controller *controller, struct tracked_place
 		json_object_set_new(status, "imageWarning", json_string(warning));
 }
 
+/* A count of 0 is absent. */
+static void add_counts(const struct tracked_placement *placement, json_t *status)
+{
+	static const char *const names[] = {"sitesScheduled", "sitesRolledBack",
+					    "sitesWithWindowProblems"};
+	json_int_t counts[3] = {0};
+
+	for (size_t i = 0; i < placement->slot_count; i++) {
+		const struct site_slot *slot = placement->slots[i];
+
+		if (slot->stage == PLACEMENT_NO_STAGE)
+			continue;
+		counts[0] += slot->state == DELIVERY_SCHEDULED;
+		counts[1] += slot->state == DELIVERY_ROLLED_BACK;
+		counts[2] += control_cannot_use_window(slot);
+	}
+	for (size_t i = 0; i < 3; i++)
+		if (counts[i])
+			json_object_set_new(status, names[i], json_integer(counts[i]));
+}
+
 static void save_status(struct fleet_controller *controller, struct tracked_placement *placement,
 			json_t *status)
 {
@@ -319,6 +374,7 @@ void control_write_status(struct fleet_controller *controller, struct tracked_pl
 	status = make_status(controller, placement);
 	control_add_unjudged(placement, status);
 	add_images(controller, placement, status);
+	add_counts(placement, status);
 	if (status && (placement->spec.wants_recheck ||
 		       !json_equal(status, json_object_get(placement->spec.object, "status"))))
 		save_status(controller, placement, status);

@@ -3,28 +3,6 @@
 
 #include "sync/fleet/objects/object_kind.h"
 
-static struct fleet_revision begin(struct workspace *work, size_t capacity)
-{
-	return (struct fleet_revision){
-		.objects = workspace_array(work, capacity, sizeof(struct revision_object))};
-}
-
-static void add(struct fleet_revision *revision, const struct revision_object *object)
-{
-	if (revision->objects)
-		revision->objects[revision->count++] = *object;
-}
-
-static struct fleet_revision finish(struct fleet_revision revision)
-{
-	uint64_t sum = 0;
-
-	for (size_t i = 0; i < revision.count; i++)
-		sum += revision.objects[i].hash;
-	revision_name(sum, revision.name);
-	return revision;
-}
-
 static uint64_t sum_without_hooks(const struct fleet_revision *revision)
 {
 	uint64_t sum = 0;
@@ -44,13 +22,13 @@ struct fleet_revision hook_steps_without_runs(struct workspace *work,
 					      const struct fleet_revision *step,
 					      const struct fleet_revision *base)
 {
-	struct fleet_revision revision = begin(work, step->count);
+	struct fleet_revision revision = revision_begin(work, step->count);
 
 	for (size_t i = 0; i < step->count; i++)
 		if (!step->objects[i].facts.is_hook_run ||
 		    revision_has_same(base, &step->objects[i]))
-			add(&revision, &step->objects[i]);
-	return finish(revision);
+			revision_add(&revision, &step->objects[i]);
+	return revision_finish(revision);
 }
 
 /* --- a new site ------------------------------------------------------------------------------- */
@@ -96,11 +74,12 @@ static bool is_installed_now(const struct revision_object *object, const struct 
 struct fleet_revision hook_steps_install(struct workspace *work, const struct hook_step *step,
 					 const struct hook_log *log, const struct job_list *sources)
 {
-	struct fleet_revision revision = begin(work, step->target->count + step->logged->count);
+	struct fleet_revision revision =
+		revision_begin(work, step->target->count + step->logged->count);
 
 	for (size_t i = 0; i < step->target->count; i++)
 		if (is_installed_now(&step->target->objects[i], log, sources))
-			add(&revision, &step->target->objects[i]);
+			revision_add(&revision, &step->target->objects[i]);
 	for (size_t i = 0; i < step->logged->count; i++) {
 		const struct revision_object *object = &step->logged->objects[i];
 		const struct object_facts *facts = &object->facts;
@@ -108,9 +87,9 @@ struct fleet_revision hook_steps_install(struct workspace *work, const struct ho
 		if (facts->is_hook && facts->release == step->run->release &&
 		    (!facts->is_hook_run || facts->identity == step->run->identity) &&
 		    !is_installed_now(revision_find(step->target, object->key), log, sources))
-			add(&revision, object);
+			revision_add(&revision, object);
 	}
-	return finish(revision);
+	return revision_finish(revision);
 }
 
 /* --- a returning site ------------------------------------------------------------------------- */
@@ -142,16 +121,17 @@ bool hook_steps_is_needed(const struct hook_step *step)
 
 struct fleet_revision hook_steps_replay(struct workspace *work, const struct hook_step *step)
 {
-	struct fleet_revision revision = begin(work, step->logged->count + step->base->count);
+	struct fleet_revision revision =
+		revision_begin(work, step->logged->count + step->base->count);
 
 	for (size_t i = 0; i < step->logged->count; i++)
-		add(&revision, &step->logged->objects[i]);
+		revision_add(&revision, &step->logged->objects[i]);
 	for (size_t i = 0; i < step->base->count; i++) {
 		const struct revision_object *object = &step->base->objects[i];
 
 		if (!object->facts.is_hook_run && !revision_find(step->logged, object->key) &&
 		    revision_find(step->target, object->key))
-			add(&revision, object);
+			revision_add(&revision, object);
 	}
-	return finish(revision);
+	return revision_finish(revision);
 }

@@ -48,7 +48,7 @@ struct site_delivery {
 	const char *revision; /* "" for a removal */
 	int64_t sequence;
 	const struct fleet_revision *base, *target;
-	bool is_intermediate; /* the target serves only to run a hook */
+	bool is_intermediate; /* the target is no release, but runs a hook or undoes a failure */
 	int64_t installed; /* the position in the hook log that the site once had, if it was read */
 	struct site_values values;
 	bool replaces_existing;

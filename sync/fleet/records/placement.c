@@ -172,22 +172,36 @@ static bool read_health(struct placement *placement, const json_t *rules)
 	return true;
 }
 
+/* Reads a field with two values, of which the first is the default. */
+static bool read_choice(struct placement *placement, const char *field, const char *first,
+			const char *second, bool *ret_is_second)
+{
+	const char *text = object_json_text(json_object_get(placement->object, "spec"), field);
+	char advice[FLEET_MESSAGE_BYTES];
+
+	*ret_is_second = !strcmp(text, second);
+	message_set(advice, "use %s or %s", first, second);
+	return *ret_is_second || !text[0] || !strcmp(text, first) ||
+	       refuse(placement, NULL, field, advice);
+}
+
 static bool read_spec(struct placement *placement, const json_t *spec)
 {
-	const char *existing = object_json_text(spec, "existing");
-
 	placement->selector = json_object_get(spec, "siteSelector");
 	placement->is_paused = json_is_true(json_object_get(spec, "paused"));
 	placement->adopts_releases = json_is_true(json_object_get(spec, "adoptReleases"));
-	placement->replaces_existing = !strcmp(existing, "Replace");
 	if (!placement->selector)
 		return refuse(placement, NULL, "siteSelector",
 			      "it is required; {} selects all sites");
 	if (label_selector_check(placement->selector))
 		return refuse(placement, NULL, "siteSelector",
 			      label_selector_check(placement->selector));
-	if (existing[0] && !placement->replaces_existing && strcmp(existing, "Block") != 0)
-		return refuse(placement, NULL, "existing", "use Block or Replace");
+	if (!read_choice(placement, "existing", "Block", "Replace",
+			 &placement->replaces_existing) ||
+	    !read_choice(placement, "onFailure", "Halt", "RollBack", &placement->rolls_back) ||
+	    !read_choice(placement, "onIncompatible", "Halt", "Continue",
+			 &placement->passes_incompatible))
+		return false;
 	if (!read_duration(json_object_get(spec, "progressDeadline"), &placement->deadline_ms) ||
 	    !placement->deadline_ms)
 		return refuse(placement, NULL, "progressDeadline", "use a duration such as 10m");

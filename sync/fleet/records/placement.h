@@ -44,6 +44,8 @@ struct placement {
 	const json_t *health; /* valid rules (sync/query/health_rules.h), or NULL */
 	uint32_t health_checksum;
 	bool is_paused;
+	bool rolls_back;
+	bool passes_incompatible;
 	bool replaces_existing;
 	bool adopts_releases;
 	bool has_recheck;   /* spec.recheck is set, so the client reads the Placement's status */

@@ -10,6 +10,8 @@
 #define CHECKED_ANNOTATION "kedge.dev/checked-generation"
 #define AWAITED_ANNOTATION "kedge.dev/awaited"
 #define INSTALLING_ANNOTATION "kedge.dev/installing"
+#define STABILITY_ANNOTATION "kedge.dev/stability"
+#define NOTED_ANNOTATION "kedge.dev/noted-generation"
 #define HELD_ANNOTATION "kedge.dev/held"
 
 const char *const delivery_state_names[DELIVERY_STATES] = {
@@ -18,9 +20,11 @@ const char *const delivery_state_names[DELIVERY_STATES] = {
 	[DELIVERY_PROGRESSING] = "Progressing",
 	[DELIVERY_WAITING] = "Waiting",
 	[DELIVERY_DOWNLOADING] = "Downloading",
+	[DELIVERY_SCHEDULED] = "Scheduled",
 	[DELIVERY_AWAY] = "Away",
 	[DELIVERY_HELD] = "Held",
 	[DELIVERY_BLOCKED] = "Blocked",
+	[DELIVERY_ROLLED_BACK] = "RolledBack",
 	[DELIVERY_FAILED] = "Failed",
 };
 
@@ -54,6 +58,14 @@ static const struct {
 	{"kedge.dev/previous-images", offsetof(struct receipt, images.previous), true},
 	{"kedge.dev/download", offsetof(struct receipt, images.download), false},
 	{"kedge.dev/download-ms", offsetof(struct receipt, images.download_ms), true},
+	{"kedge.dev/good", offsetof(struct receipt, notes.good), false},
+	{"kedge.dev/migrated", offsetof(struct receipt, notes.migrated), false},
+	{"kedge.dev/rejected", offsetof(struct receipt, notes.rejected), true},
+	{"kedge.dev/rejected-object", offsetof(struct receipt, notes.rejected_object), true},
+	{"kedge.dev/finishing", offsetof(struct receipt, notes.finishing), true},
+	{"kedge.dev/due-ms", offsetof(struct receipt, notes.due_ms), true},
+	{"kedge.dev/window-end-ms", offsetof(struct receipt, notes.window_end_ms), true},
+	{"kedge.dev/late-ms", offsetof(struct receipt, notes.late_ms), true},
 };
 
 #define ANNOTATIONS (sizeof(annotations) / sizeof(*annotations))
@@ -108,6 +120,11 @@ bool receipt_read(struct workspace *work, struct bytes value, struct receipt *re
 		job_list_read(work, stored_entry(work, &object, "annotations", AWAITED_ANNOTATION));
 	receipt.installing = job_list_read(
 		work, stored_entry(work, &object, "annotations", INSTALLING_ANNOTATION));
+	receipt.notes.stability = stability_read(
+		work, stored_entry(work, &object, "annotations", STABILITY_ANNOTATION));
+	if (stored_annotation_number(work, &object, NOTED_ANNOTATION) !=
+	    receipt.delivered_generation)
+		receipt.notes = (struct receipt_notes){0};
 	receipt.checked_generation = stored_annotation_number(work, &object, CHECKED_ANNOTATION);
 	receipt.has_held = stored_entry(work, &object, "annotations", HELD_ANNOTATION).size;
 	receipt.generation = stored_generation(&object);
@@ -176,6 +193,11 @@ struct bytes receipt_write(struct workspace *work, const struct receipt *receipt
 	stored_edit_annotate(&edit, AWAITED_ANNOTATION, job_list_write(work, &receipt->awaited));
 	stored_edit_annotate(&edit, INSTALLING_ANNOTATION,
 			     job_list_write(work, &receipt->installing));
+	stored_edit_annotate(&edit, STABILITY_ANNOTATION,
+			     stability_write(work, &receipt->notes.stability));
+	stored_edit_annotate(
+		&edit, NOTED_ANNOTATION,
+		workspace_format(work, "%lld", (long long)receipt->delivered_generation));
 	stored_edit_set_generation(&edit, receipt->generation);
 	return stored_edit_finish(&edit);
 }
@@ -194,6 +216,11 @@ struct bytes receipt_write_check(struct workspace *work, const struct receipt *r
 		workspace_format(work, "%lld", (long long)receipt->delivered_generation));
 	stored_edit_annotate(&edit, HELD_ANNOTATION, bytes_of_string(has_held ? "true" : ""));
 	return stored_edit_finish(&edit);
+}
+
+const char *receipt_latest(const struct receipt *receipt)
+{
+	return receipt->applying[0] ? receipt->applying : receipt->revision;
 }
 
 void receipt_ask(struct receipt *receipt, int64_t now_ms)
@@ -243,9 +270,9 @@ static enum delivery_state state_before_delivery(const struct delivery_facts *fa
 {
 	const struct receipt *receipt = facts->receipt;
 
-	if (facts->is_disconnected)
+	if (facts->is_disconnected || facts->window == WINDOW_FROZEN)
 		return DELIVERY_AWAY;
-	if (facts->is_blocked)
+	if (facts->is_blocked || facts->window == WINDOW_INVALID)
 		return DELIVERY_BLOCKED;
 	if (facts->is_catching_up && (facts->has_held_changes || receipt->has_held))
 		return DELIVERY_HELD;
@@ -259,7 +286,7 @@ static enum delivery_state state_before_delivery(const struct delivery_facts *fa
 	    !receipt_is_fresh(receipt, facts->now_ms))
 		return facts->has_held_changes ? DELIVERY_HELD : DELIVERY_AWAY;
 	if (facts->download == DOWNLOAD_NONE)
-		return DELIVERY_WAITING;
+		return facts->window == WINDOW_CLOSED ? DELIVERY_SCHEDULED : DELIVERY_WAITING;
 	if (facts->has_held_changes)
 		return DELIVERY_HELD;
 	return facts->download == DOWNLOAD_BLOCKED ? DELIVERY_BLOCKED : DELIVERY_DOWNLOADING;
@@ -268,7 +295,7 @@ static enum delivery_state state_before_delivery(const struct delivery_facts *fa
 enum delivery_state delivery_state_of(const struct delivery_facts *facts)
 {
 	const struct receipt *receipt = facts->receipt;
-	const char *latest = receipt->applying[0] ? receipt->applying : receipt->revision;
+	const char *latest = receipt_latest(receipt);
 	/* A time in the future, which a site can write, must not hold up its stage for ever. */
 	int64_t age_ms = llabs(facts->now_ms - receipt->delivered_ms);
 	bool is_late = age_ms > facts->deadline_ms;
@@ -279,6 +306,10 @@ enum delivery_state delivery_state_of(const struct delivery_facts *facts)
 		return state_before_delivery(facts);
 	if (receipt->applying[0] && facts->is_blocked)
 		return DELIVERY_BLOCKED;
+	if (facts->keeps_failing)
+		return DELIVERY_FAILED;
+	if (facts->unready_ms && facts->health == OBJECT_PROGRESSING)
+		is_late = llabs(facts->now_ms - facts->unready_ms) > facts->deadline_ms;
 	if (!receipt_confirms(receipt, facts->revision) || facts->health == OBJECT_PROGRESSING)
 		return is_late ? DELIVERY_FAILED : DELIVERY_PROGRESSING;
 	/* A Deployment acknowledges a new spec before it clears the failure of the previous one. */

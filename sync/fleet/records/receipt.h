@@ -10,6 +10,8 @@
 
 #include "sync/fleet/edit/stored.h"
 #include "sync/fleet/records/job_list.h"
+#include "sync/fleet/records/stability.h"
+#include "sync/fleet/records/window.h"
 #include "sync/query/object_health.h"
 
 #define RECEIPTS_MAX 1000      /* of one site; more ReplicaSets in the namespace block it */
@@ -31,6 +33,19 @@ struct receipt_images {
 	int64_t previous;		    /* is kept for a rollback */
 	char download[REVISION_NAME_BYTES]; /* the revision for which the site downloads, or "" */
 	int64_t download_ms;		    /* when that began */
+};
+
+/* Release 0.5.0 delivers without updating these, so they count only for the delivery they name. */
+struct receipt_notes {
+	struct stability stability;
+	char good[REVISION_NAME_BYTES]; /* the last passed revision with which the site was ready */
+	char migrated[REVISION_NAME_BYTES]; /* a later one that may have migrated data, or "" */
+	int64_t rejected;	 /* the sequence of the release that was rolled back, or 0 */
+	int64_t rejected_object; /* the identity of the object that failed in it */
+	int64_t finishing;	 /* the sequence to which an intermediate revision leads, or 0 */
+	int64_t due_ms;	       /* when the site was first asked in a window for its next delivery */
+	int64_t window_end_ms; /* for a delivery whose arrival has not been seen yet */
+	int64_t late_ms;       /* when an arrival after that end was seen */
 };
 
 struct receipt {
@@ -55,6 +70,7 @@ struct receipt {
 	struct job_list installing; /* the sources of the install hooks that have yet to run */
 	int64_t hook_sequence;	    /* see hook_log_position() */
 	struct receipt_images images;
+	struct receipt_notes notes;
 	/* The controller only reads these two. */
 	int64_t checked_generation; /* the delivery after which the site looked for held changes */
 	bool has_held;		    /* it found some, and has had some ever since */
@@ -79,6 +95,8 @@ struct bytes receipt_write(struct workspace *work, const struct receipt *receipt
 struct bytes receipt_write_check(struct workspace *work, const struct receipt *receipt,
 				 struct bytes old, bool has_held);
 
+/* The revision that the site has or is getting. */
+const char *receipt_latest(const struct receipt *receipt);
 /* Turns the receipt into a question to the site. */
 void receipt_ask(struct receipt *receipt, int64_t now_ms);
 /* Whether the last write was a question. */
@@ -100,9 +118,11 @@ enum delivery_state {
 	DELIVERY_PROGRESSING,
 	DELIVERY_WAITING,
 	DELIVERY_DOWNLOADING,
+	DELIVERY_SCHEDULED,
 	DELIVERY_AWAY,
 	DELIVERY_HELD,
 	DELIVERY_BLOCKED,
+	DELIVERY_ROLLED_BACK,
 	DELIVERY_FAILED,
 	DELIVERY_STATES
 };
@@ -116,6 +136,9 @@ struct delivery_facts {
 	const char *revision; /* the Placement's current one */
 	int64_t deadline_ms;
 	int64_t now_ms;
+	int64_t unready_ms; /* when the site stopped being ready with this delivery, or 0 */
+	bool keeps_failing; /* It has done so too often. */
+	enum window_state window;
 	enum download_state download;
 	bool is_disconnected;  /* according to the Site object */
 	bool has_partial_twin; /* likewise */

@@ -133,6 +133,28 @@ struct fleet_revision *revision_decode(struct bytes encoded)
 	return revision;
 }
 
+struct fleet_revision revision_begin(struct workspace *work, size_t capacity)
+{
+	return (struct fleet_revision){
+		.objects = workspace_array(work, capacity, sizeof(struct revision_object))};
+}
+
+void revision_add(struct fleet_revision *revision, const struct revision_object *object)
+{
+	if (revision->objects)
+		revision->objects[revision->count++] = *object;
+}
+
+struct fleet_revision revision_finish(struct fleet_revision revision)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < revision.count; i++)
+		sum += revision.objects[i].hash;
+	revision_name(sum, revision.name);
+	return revision;
+}
+
 const struct revision_object *revision_find(const struct fleet_revision *revision, struct bytes key)
 {
 	if (!revision->count)

@@ -36,6 +36,11 @@ struct bytes revision_encode(struct workspace *work, const struct fleet_revision
 /* One allocation, which free() releases.  NULL: the bytes are damaged, or memory ran out. */
 struct fleet_revision *revision_decode(struct bytes encoded);
 
+/* These three combine the objects of other revisions.  The result is not sorted. */
+struct fleet_revision revision_begin(struct workspace *work, size_t capacity);
+void revision_add(struct fleet_revision *revision, const struct revision_object *object);
+struct fleet_revision revision_finish(struct fleet_revision revision);
+
 const struct revision_object *revision_find(const struct fleet_revision *revision,
 					    struct bytes key);
 const struct revision_object *revision_find_identity(const struct fleet_revision *revision,

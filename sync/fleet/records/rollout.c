@@ -21,6 +21,7 @@ static void read_stage(const json_t *json, struct rollout_stage *stage)
 	stage->passed_sequence = object_json_integer(json, "passedSequence");
 	stage->soak_since_ms = object_json_integer(json, "soakSinceMs");
 	stage->has_new_values = json_is_true(json_object_get(json, "newValues"));
+	stage->skips_away = json_is_true(json_object_get(json, "skipAway"));
 	stage->is_open = json_is_true(json_object_get(json, "open"));
 	stage->is_approved = json_is_true(json_object_get(json, "approved"));
 }
@@ -41,6 +42,8 @@ void rollout_read(struct bytes value, struct rollout *ret_rollout)
 
 	TEXT_SET(rollout.current, object_json_text(json, "current"));
 	TEXT_SET(rollout.pending, object_json_text(json, "pending"));
+	TEXT_SET(rollout.urgent, object_json_text(json, "urgent"));
+	rollout.urgent_ms = read_counter(json, "urgentMs");
 	rollout.is_pending_approved = json_is_true(json_object_get(json, "pendingApproved"));
 	rollout.has_whole_releases = json_is_true(json_object_get(json, "wholeReleases"));
 	rollout.uninstalling = (uint32_t)object_json_integer(json, "uninstalling");
@@ -63,11 +66,12 @@ static int add_number(json_t *json, const char *name, int64_t number)
 
 static json_t *write_stage(const struct rollout_stage *stage)
 {
-	return json_pack("{ss sb sb sI ss sI so*}", "name", stage->name, "open", stage->is_open,
+	return json_pack("{ss sb sb sI ss sI so* so*}", "name", stage->name, "open", stage->is_open,
 			 "approved", stage->is_approved, "soakSinceMs",
 			 (json_int_t)stage->soak_since_ms, "passed", stage->passed,
 			 "passedSequence", (json_int_t)stage->passed_sequence, "newValues",
-			 stage->has_new_values ? json_true() : NULL);
+			 stage->has_new_values ? json_true() : NULL, "skipAway",
+			 stage->skips_away ? json_true() : NULL);
 }
 
 struct bytes rollout_write(struct workspace *work, const struct rollout *rollout)
@@ -86,6 +90,10 @@ struct bytes rollout_write(struct workspace *work, const struct rollout *rollout
 			 "stages", stages);
 	if (rollout->has_whole_releases)
 		failed |= json_object_set_new(json, "wholeReleases", json_true());
+	if (rollout->urgent[0]) {
+		failed |= json_object_set_new(json, "urgent", json_string(rollout->urgent));
+		failed |= add_number(json, "urgentMs", rollout->urgent_ms);
+	}
 	failed |= add_number(json, "uninstalling", rollout->uninstalling);
 	failed |= add_number(json, "round", rollout->round);
 	failed |= !hook_log_write(&rollout->hooks, json);
@@ -102,10 +110,13 @@ void rollout_release(struct rollout *rollout, const char *revision)
 	TEXT_SET(rollout->history[0], rollout->current);
 	TEXT_SET(rollout->current, revision);
 	rollout->sequence++;
+	if (strcmp(rollout->urgent, revision) != 0)
+		rollout->urgent[0] = 0;
 	rollout->pending[0] = 0;
 	rollout->is_pending_approved = false;
 	for (size_t i = 0; i < rollout->stage_count; i++) {
 		rollout->stages[i].is_open = rollout->stages[i].is_approved = false;
+		rollout->stages[i].skips_away = false;
 		rollout->stages[i].soak_since_ms = 0;
 	}
 }
@@ -128,13 +139,33 @@ bool rollout_refers_to(const struct rollout *rollout, const char *revision)
 int64_t rollout_sites_needed(const struct placement_stage *stage, const struct stage_counts *counts)
 {
 	const struct site_share *share = &stage->min_ready;
+	int64_t sites = counts->selected - counts->skipped;
 
 	/* A typing error in the canary's selector must not skip the canary. */
 	if (!counts->selected)
 		return stage->selector && share->number;
+	/* Nor must a canary that cannot take the revision. */
+	if (!share->number)
+		return stage->selector && counts->incompatible;
 	if (share->is_percent)
-		return (counts->selected * share->number + 99) / 100;
-	return share->number < counts->selected ? share->number : counts->selected;
+		return (sites * share->number + 99) / 100;
+	return share->number < sites ? share->number : sites;
+}
+
+int64_t rollout_failures(const struct stage_counts *counts)
+{
+	const int64_t *states = counts->states;
+
+	return states[DELIVERY_FAILED] + states[DELIVERY_BLOCKED] - counts->bad_values -
+	       counts->incompatible +
+	       (fleet_mistake(FORGET_REJECTED) ? 0 : states[DELIVERY_ROLLED_BACK]);
+}
+
+/* In a large stage, some Pod is always being replaced.  maxFailed covers those sites too. */
+bool rollout_is_in_doubt(const struct placement_stage *stage, const struct stage_counts *counts)
+{
+	return counts->recovering && rollout_failures(counts) + counts->recovering >
+					     rollout_failures_allowed(stage, counts);
 }
 
 int64_t rollout_failures_allowed(const struct placement_stage *stage,
@@ -167,13 +198,14 @@ void rollout_begin_round(const struct placement *placement, struct rollout *roll
 {
 	align_stages(placement, rollout);
 	rollout->round++;
+	rollout->urgent[0] = 0;
 	for (size_t i = 0; i < rollout->stage_count; i++) {
 		struct rollout_stage *stage = &rollout->stages[i];
 
 		if (!(stages >> i & 1U))
 			continue;
 		stage->has_new_values = true;
-		stage->is_open = stage->is_approved = false;
+		stage->is_open = stage->is_approved = stage->skips_away = false;
 		stage->soak_since_ms = 0;
 	}
 }
@@ -184,29 +216,39 @@ static enum stage_phase judge_sites(const struct placement_stage *stage,
 {
 	const int64_t *states = counts->states;
 
-	if (states[DELIVERY_FAILED] + states[DELIVERY_BLOCKED] - counts->bad_values >
-	    rollout_failures_allowed(stage, counts))
+	if (rollout_failures(counts) > rollout_failures_allowed(stage, counts))
 		return STAGE_HALTED;
-	if (states[DELIVERY_PROGRESSING] || states[DELIVERY_WAITING] ||
-	    states[DELIVERY_DOWNLOADING])
+	if (states[DELIVERY_PROGRESSING] > counts->recovering || states[DELIVERY_WAITING] ||
+	    states[DELIVERY_DOWNLOADING] || states[DELIVERY_SCHEDULED] ||
+	    rollout_is_in_doubt(stage, counts))
 		return STAGE_PROGRESSING;
-	return counts->ready < rollout_sites_needed(stage, counts) ? STAGE_NEEDS_SITES
-								   : STAGE_PASSED;
+	if (counts->ready >= rollout_sites_needed(stage, counts))
+		return STAGE_PASSED;
+	return counts->recovering ? STAGE_PROGRESSING : STAGE_NEEDS_SITES;
 }
 
-/* A site that returns during the soak time delays the stage, but does not restart the time. */
+static bool has_settled(const struct placement_stage *stage, const struct stage_counts *counts)
+{
+	return counts->ready - counts->unsettled >= rollout_sites_needed(stage, counts) &&
+	       rollout_failures(counts) + counts->recovering + counts->unsettled <=
+		       rollout_failures_allowed(stage, counts);
+}
+
+/* A site that returns or recovers in the soak time delays the stage, but does not restart it. */
 static enum stage_phase soak(const struct placement_stage *stage, const struct stage_counts *counts,
 			     int64_t now_ms, struct rollout_stage *record)
 {
 	enum stage_phase phase = judge_sites(stage, counts);
 
-	if (phase == STAGE_HALTED || counts->ready < rollout_sites_needed(stage, counts))
+	if (phase == STAGE_HALTED ||
+	    counts->ready + counts->recovering < rollout_sites_needed(stage, counts))
 		record->soak_since_ms = 0;
-	if (phase != STAGE_PASSED || !stage->soak_ms)
+	if (phase != STAGE_PASSED || !stage->soak_ms ||
+	    (counts->skipped && counts->skipped == counts->selected))
 		return phase;
 	if (!record->soak_since_ms)
 		record->soak_since_ms = now_ms;
-	if (now_ms - record->soak_since_ms < stage->soak_ms)
+	if (now_ms - record->soak_since_ms < stage->soak_ms || !has_settled(stage, counts))
 		return STAGE_SOAKING;
 	/* The revision may have cut these sites off after they reported that they were ready. */
 	if (counts->ready - counts->ready_disconnected < rollout_sites_needed(stage, counts))
@@ -268,7 +310,7 @@ void rollout_decide(const struct placement *placement, const struct rollout_situ
 		    struct rollout *rollout, struct rollout_verdict *ret_verdict)
 {
 	bool is_running = !placement->is_paused && !situation->is_withdrawn;
-	bool is_reached = true;
+	bool is_reached = true, is_in_doubt = false;
 	int64_t selected = 0;
 
 	assert(placement->stage_count);
@@ -286,8 +328,11 @@ void rollout_decide(const struct placement *placement, const struct rollout_situ
 			record->passed_sequence = rollout->sequence;
 			record->has_new_values = false;
 		}
-		record->is_open = is_running && phase != STAGE_PENDING &&
-				  phase != STAGE_NEEDS_APPROVAL && phase != STAGE_HALTED;
+		/* No further site gets the revision until the recovering ones are ready again. */
+		is_in_doubt |= rollout_is_in_doubt(&placement->stages[i], &situation->counts[i]);
+		record->is_open = is_running && (!is_in_doubt || rollout_has_passed(rollout, i)) &&
+				  phase != STAGE_PENDING && phase != STAGE_NEEDS_APPROVAL &&
+				  phase != STAGE_HALTED;
 		is_reached &= rollout_has_passed(rollout, i) && phase != STAGE_HALTED;
 		ret_verdict->phases[i] = phase;
 		if (record->is_open && !rollout_has_passed(rollout, i))
@@ -305,6 +350,14 @@ struct rollout_target rollout_target_of(const struct rollout *rollout, size_t st
 	const struct rollout_stage *record = &rollout->stages[stage];
 
 	assert(stage < PLACEMENT_STAGES_MAX);
+	/* Only a new release or a reset tries a rejected release again. */
+	if (receipt->notes.rejected == rollout->sequence && receipt->request == REQUEST_RESET)
+		return (struct rollout_target){rollout->current, rollout->sequence};
+	if (receipt->notes.rejected && strcmp(receipt->revision, rollout->current) != 0 &&
+	    receipt->notes.rejected >=
+		    (record->is_open ? rollout->sequence : record->passed_sequence) &&
+	    !fleet_mistake(RETRY_REJECTED))
+		return (struct rollout_target){receipt->revision, receipt->sequence};
 	if (record->is_open || !strcmp(receipt->revision, rollout->current) ||
 	    fleet_mistake(ANY_STAGE))
 		return (struct rollout_target){rollout->current, rollout->sequence};

@@ -15,6 +15,7 @@ struct rollout_stage {
 	bool is_open;	     /* its sites may get the current revision */
 	bool is_approved;    /* for the current release */
 	bool has_new_values; /* it must pass again, even with the same revision */
+	bool skips_away;     /* For this release, minReady leaves out the disconnected sites. */
 	int64_t soak_since_ms;
 	char passed[REVISION_NAME_BYTES];
 	int64_t passed_sequence;
@@ -26,6 +27,8 @@ struct rollout {
 	int64_t round;			   /* counts the rollouts of changed site values */
 	char pending[REVISION_NAME_BYTES]; /* a revision whose removals need approval */
 	bool is_pending_approved;
+	char urgent[REVISION_NAME_BYTES]; /* a revision that ignores the hours of windows, or "" */
+	int64_t urgent_ms;		  /* when that was approved */
 	uint32_t uninstalling;	 /* the Helm release that the next revision may remove, or 0 */
 	bool has_whole_releases; /* false if release 0.4.0 made the first revision */
 	char history[REVISION_HISTORY][REVISION_NAME_BYTES]; /* the newest first */
@@ -54,6 +57,10 @@ struct stage_counts {
 	int64_t ready;	    /* Ready, and Modified unless a local value won against the revision */
 	int64_t bad_values; /* sites that their own values block; they do not halt the stage */
 	int64_t ready_disconnected; /* ready sites whose status may be out of date */
+	int64_t incompatible; /* other blocked sites that spec.onIncompatible lets the stage pass */
+	int64_t recovering;   /* progressing sites that have been ready with the revision */
+	int64_t unsettled;    /* ready sites that have not been so for long since a relapse */
+	int64_t skipped;      /* disconnected sites that minReady leaves out */
 };
 
 enum stage_phase {
@@ -86,6 +93,10 @@ void rollout_decide(const struct placement *placement, const struct rollout_situ
 		    struct rollout *rollout, struct rollout_verdict *ret_verdict);
 int64_t rollout_sites_needed(const struct placement_stage *stage,
 			     const struct stage_counts *counts);
+/* The sites that count toward maxFailed. */
+int64_t rollout_failures(const struct stage_counts *counts);
+/* Whether the stage would halt if its recovering sites failed. */
+bool rollout_is_in_doubt(const struct placement_stage *stage, const struct stage_counts *counts);
 int64_t rollout_failures_allowed(const struct placement_stage *stage,
 				 const struct stage_counts *counts);
 
@@ -94,7 +105,7 @@ struct rollout_target {
 	int64_t sequence;
 };
 
-/* The revision that a site in this stage should have now. */
+/* The revision that a site in this stage should have now, unless it must roll back. */
 struct rollout_target rollout_target_of(const struct rollout *rollout, size_t stage,
 					const struct receipt *receipt);
 

@@ -199,7 +199,7 @@ void operator_approve(int placement)
 	struct fleet_controller *command = controllers_new_command("");
 	char message[FLEET_MESSAGE_BYTES];
 
-	if (fleet_approve(command, placement_names[placement], NULL, message)) {
+	if (fleet_approve(command, placement_names[placement], NULL, APPROVE_NEXT, message)) {
 		struct rollout rollout = hub_rollout(placement);
 
 		world_trace("  approve %s: %s", placement_names[placement], message);

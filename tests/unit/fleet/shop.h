@@ -76,14 +76,19 @@ static inline const char *site_summary(const char *site)
 	return TEXT("%s: %s", field_of(text, "state"), field_of(text, "message"));
 }
 
-static inline bool approve(void)
+static inline bool approve_as(enum fleet_approval approval)
 {
 	struct fleet_controller *command = hub_new_controller("");
 	char message[FLEET_MESSAGE_BYTES];
-	bool is_done = fleet_approve(command, "shop", NULL, message);
+	bool is_done = fleet_approve(command, "shop", NULL, approval, message);
 
 	fleet_controller_free(command);
 	return is_done;
+}
+
+static inline bool approve(void)
+{
+	return approve_as(APPROVE_NEXT);
 }
 
 static inline bool request(const char *site, enum receipt_request what)
@@ -116,6 +121,16 @@ static inline void connect_berlin(bool is_connected)
 {
 	put_berlin(TEXT("'state':'%s'", card_states[is_connected ? CARD_IN_SYNC : CARD_AWAY]));
 	hub.disconnected = is_connected ? NULL : BERLIN;
+}
+
+/* Gives berlin a window that begins in twelve hours. */
+static inline void close_window(void)
+{
+	int hour = (int)((hub.now_ms / 3600000 + 12) % 24);
+
+	put_site("berlin",
+		 TEXT("'annotations':{'kedge.dev/window':'%02d:00-%02d:30 UTC'}", hour, hour),
+		 "twin");
 }
 
 static inline const char *new_uid(void)

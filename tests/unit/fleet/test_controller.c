@@ -437,7 +437,7 @@ static void move_setting(const char *label, const char *value)
 
 	hub_put(FLEET_OBJECTS SETTINGS, config_map(FLEET_UID, label, TEXT("'v':'%s'", value)));
 	settle();
-	fleet_approve(command, label[0] ? "shop" : "team", NULL, message);
+	fleet_approve(command, label[0] ? "shop" : "team", NULL, APPROVE_NEXT, message);
 	fleet_controller_free(command);
 	settle();
 }

@@ -423,6 +423,42 @@ static void a_new_annotation_neither_deletes_nor_repeats_a_hook(void **state)
 	assert_string_equal(runs[AT_OSLO], before);
 }
 
+static void an_installation_ignores_the_window_but_an_upgrade_does_not(void **state)
+{
+	(void)state;
+	begin_with_helm();
+	hub_put(FLEET_OBJECTS "kedge.dev/sites/berlin", NO_OBJECT);
+	install(1);
+	for (size_t i = hub.count; i--;)
+		if (key_starts_with(hub.kvs[i].key, BERLIN))
+			hub_put((const char *)hub.kvs[i].key.data, NO_OBJECT);
+	close_window();
+	pass(6 * SETTLE_S);
+	assert_string_equal(runs[AT_BERLIN], "prepare1() patch1(1) ");
+	put_hook("migrate", 2, "pre-upgrade", "upgrade");
+	pass(SETTLE_S);
+	assert_contains(site_summary("berlin"), "Scheduled");
+	assert_true(approve_as(APPROVE_NOW));
+	finish_hook(FLEET_OBJECTS "jobs/shop/migrate");
+	put_app(2);
+	pass(SETTLE_S);
+	assert_string_equal(app_at(AT_BERLIN), "2");
+}
+
+static void missed_hooks_that_have_begun_are_finished_after_the_window(void **state)
+{
+	(void)state;
+	install_and_disconnect();
+	upgrade(2);
+	connect_berlin(true);
+	for (int i = 0; i < HOOK_S_MAX && !runs[AT_BERLIN][0]; i++)
+		pass(1);
+	close_window();
+	pass(6 * SETTLE_S);
+	assert_string_equal(runs[AT_BERLIN], "migrate2(1) patch2(2) ");
+	assert_contains(site_summary("berlin"), "Ready");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -441,6 +477,8 @@ int main(void)
 		cmocka_unit_test(a_site_that_missed_an_uninstall_and_a_reinstall_keeps_its_objects),
 		cmocka_unit_test(a_site_that_missed_too_many_hooks_is_blocked_and_a_new_one_is_not),
 		cmocka_unit_test(the_hooks_of_a_site_do_not_depend_on_when_it_was_connected),
+		cmocka_unit_test(an_installation_ignores_the_window_but_an_upgrade_does_not),
+		cmocka_unit_test(missed_hooks_that_have_begun_are_finished_after_the_window),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);

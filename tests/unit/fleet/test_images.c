@@ -624,6 +624,32 @@ static void the_download_of_an_earlier_revision_halts_nothing(void **state)
 	assert_true(runs("app:3"));
 }
 
+static void images_are_downloaded_before_the_window(void **state)
+{
+	(void)state;
+	close_window();
+	release("app:2", "");
+	assert_site("Downloading");
+	missing = "none";
+	pass(LATE_S);
+	assert_site("Scheduled");
+	assert_true(runs("app:1") && holders("app:2") == 1);
+	release("app:1", ",'hostname':'x'");
+	assert_site("Scheduled");
+	assert_false(mentions(hub_get(BERLIN WEB), "hostname"));
+}
+
+static void an_automatic_rollback_waits_for_no_download(void **state)
+{
+	(void)state;
+	put_placement("shop", TEXT(IMAGES ",'onFailure':'RollBack'", ""));
+	release("crashes", "");
+	missing = "app:1";
+	pass(LATE_S);
+	assert_site("RolledBack");
+	assert_true(runs("app:1") && holders("app:1") == 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -663,6 +689,8 @@ int main(void)
 				       begin_running),
 		cmocka_unit_test_setup(the_download_of_an_earlier_revision_halts_nothing,
 				       begin_running),
+		cmocka_unit_test_setup(images_are_downloaded_before_the_window, begin_running),
+		cmocka_unit_test_setup(an_automatic_rollback_waits_for_no_download, begin_running),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);

@@ -39,6 +39,7 @@ static struct stage_counts counts_of(const char *sites)
 		counts.ready_disconnected += *sites == 'D';
 		for (size_t i = 0; i < DELIVERY_STATES; i++)
 			counts.states[i] +=
+				i != DELIVERY_ROLLED_BACK &&
 				delivery_state_names[i][0] == (*sites == 'D' ? 'R' : *sites);
 	}
 	return counts;

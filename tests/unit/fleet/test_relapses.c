@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_relapses.c - sites that stop being ready, and sites that leave during a rollout. */
+#include "tests/unit/fleet/web.h"
+
+static void relapse(int down_s, int up_s)
+{
+	is_berlin_down = true;
+	pass(down_s);
+	is_berlin_down = false;
+	pass(up_s);
+}
+
+static void begin_soak(const char *spec)
+{
+	put_stages(",'soak':'5m'", spec);
+	release("2");
+	pass(UNDONE_S);
+	assert_string_equal(status("phase"), "Soaking");
+}
+
+static void scale_berlin(void)
+{
+	struct stored_object object;
+	struct stored_edit edit;
+
+	stored_open(&work, hub_get(BERLIN WEB), &object);
+	edit = stored_edit_copy(&work, &object);
+	stored_edit_set_generation(&edit, stored_generation(&object) + 1);
+	hub_put(BERLIN WEB, stored_edit_finish(&edit));
+}
+
+static void a_replaced_pod_gets_the_deadline_again_across_restarts(void **state)
+{
+	(void)state;
+	begin_soak("");
+	is_berlin_down = true;
+	run_deployment(BERLIN WEB, true);
+	hub_restart_controller();
+	pass(DEADLINE_S - 10);
+	assert_berlin("Progressing");
+	assert_status("1 recovering");
+	hub_restart_controller();
+	pass(20);
+	assert_berlin("Failed: deployments/shop/web has not become ready again");
+}
+
+static void a_site_must_stay_ready_after_a_relapse(void **state)
+{
+	(void)state;
+	begin_soak("");
+	leap(200);
+	relapse(10, 100);
+	assert_status("must stay ready");
+	assert_true(has_image(OSLO WEB, "1"));
+	leap(200);
+	assert_string_equal(status("phase"), "Complete");
+}
+
+static void scaling_neither_fails_a_site_nor_extends_the_soak_time(void **state)
+{
+	(void)state;
+	begin_soak("");
+	for (int i = 0; i < 4; i++) {
+		scale_berlin();
+		relapse(10, 60);
+	}
+	assert_string_equal(status("phase"), "Complete");
+}
+
+static void the_relapses_of_one_incident_count_once(void **state)
+{
+	(void)state;
+	begin_soak("");
+	for (int i = 0; i < 4; i++)
+		relapse(5, 5);
+	assert_berlin("Ready");
+}
+
+static void a_workload_that_keeps_crashing_fails_until_it_is_calm(void **state)
+{
+	(void)state;
+	begin_soak("");
+	for (int i = 0; i < RELAPSES_MAX; i++) {
+		hub_restart_controller();
+		relapse(10, 120);
+	}
+	assert_berlin("Failed: The site has stopped being ready 3 times");
+	assert_true(has_image(OSLO WEB, "1"));
+	leap(600);
+	assert_string_equal(status("phase"), "Soaking");
+}
+
+static void a_workload_that_keeps_crashing_is_rolled_back(void **state)
+{
+	(void)state;
+	begin_soak(ROLL_BACK);
+	for (int i = 0; i < RELAPSES_MAX; i++)
+		relapse(10, 60);
+	assert_berlin("RolledBack");
+	assert_true(has_image(BERLIN WEB, "1"));
+}
+
+static void no_later_site_gets_the_revision_while_the_canary_recovers(void **state)
+{
+	(void)state;
+	put_site("oslo", "'annotations':{'kedge.dev/window':'never'}", "twin");
+	release("2");
+	leap(3600);
+	is_berlin_down = true;
+	pass(2);
+	put_site("oslo", "", "twin");
+	pass(SETTLE_S);
+	assert_berlin("Progressing");
+	assert_true(has_image(OSLO WEB, "1"));
+	relapse(0, SETTLE_S);
+	assert_true(has_image(OSLO WEB, "2"));
+}
+
+static void a_disconnected_canary_can_be_skipped_for_one_release(void **state)
+{
+	(void)state;
+	release("2");
+	pass(SETTLE_S);
+	assert_false(approve_as(APPROVE_SKIP_AWAY));
+	put_stages(",'soak':'1h'", "");
+	put_canary(false);
+	release("1");
+	assert_status("kedge fleet approve shop --skip-away");
+	assert_true(has_image(OSLO WEB, "2"));
+	assert_true(approve_as(APPROVE_SKIP_AWAY));
+	pass(SETTLE_S);
+	assert_true(has_image(OSLO WEB, "1"));
+	release("3");
+	assert_string_equal(status("phase"), "NeedsSites");
+	assert_true(has_image(OSLO WEB, "1"));
+}
+
+static void a_site_that_left_with_a_failed_release_stays_a_problem(void **state)
+{
+	(void)state;
+	release("bad");
+	pass(UNDONE_S);
+	put_canary(false);
+	hub_restart_controller();
+	release("1");
+	assert_berlin("Away");
+	assert_status("which has failed there");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(a_replaced_pod_gets_the_deadline_again_across_restarts,
+				       begin_web),
+		cmocka_unit_test_setup(a_site_must_stay_ready_after_a_relapse, begin_web),
+		cmocka_unit_test_setup(scaling_neither_fails_a_site_nor_extends_the_soak_time,
+				       begin_web),
+		cmocka_unit_test_setup(the_relapses_of_one_incident_count_once, begin_web),
+		cmocka_unit_test_setup(a_workload_that_keeps_crashing_fails_until_it_is_calm,
+				       begin_web),
+		cmocka_unit_test_setup(a_workload_that_keeps_crashing_is_rolled_back, begin_web),
+		cmocka_unit_test_setup(no_later_site_gets_the_revision_while_the_canary_recovers,
+				       begin_web),
+		cmocka_unit_test_setup(a_disconnected_canary_can_be_skipped_for_one_release,
+				       begin_web),
+		cmocka_unit_test_setup(a_site_that_left_with_a_failed_release_stays_a_problem,
+				       begin_web),
+	};
+
+	return cmocka_run_group_tests(tests, objects_setup, teardown);
+}
