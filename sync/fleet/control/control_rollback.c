@@ -143,6 +143,9 @@ void control_judge_rollback(struct fleet_controller *controller, struct site_slo
 		free(rollback->obstacle);
 		*rollback = (struct slot_rollback){.delivery = slot->receipt.delivered_generation};
 	}
+	/* The message names an object of the rejected revision, so that must be in the cache. */
+	if (control_has_rejected(slot))
+		control_revision(controller, slot->placement, slot->placement->rollout.current);
 	if (rollback->seen_ms && now_ms > rollback->seen_ms)
 		rollback->watched_ms += now_ms - rollback->seen_ms;
 	rollback->seen_ms = is_watched(slot) ? now_ms : 0;
