@@ -195,10 +195,10 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the rollout of Placement {{ $labels.placement }} is halted or cannot begin"
-          description: "kedge does not roll back by itself. Run `kedge fleet status {{ $labels.placement }}` for the cause."
+          description: "The application may be down at some sites. Run `kedge fleet status {{ $labels.placement }}` for the cause."
           runbook_url: "docs/alerts.md#kedgerollouthalted"
       - alert: KedgeRolloutStuck
-        expr: max by (job, placement) (kedge_fleet_placement_phase{phase=~"Collecting|Progressing|NeedsSites|Unknown"}) unless on (job, placement) (kedge_fleet_placement_sites{state="ready"} > max_over_time(kedge_fleet_placement_sites{state="ready"}[10m] offset 5m)) unless on (job, placement) (kedge_fleet_placement_downloading_sites > 0)
+        expr: max by (job, placement) (kedge_fleet_placement_phase{phase=~"Collecting|Progressing|NeedsSites|Unknown"}) unless on (job, placement) (kedge_fleet_placement_sites{state="ready"} > max_over_time(kedge_fleet_placement_sites{state="ready"}[10m] offset 5m)) unless on (job, placement) (kedge_fleet_placement_downloading_sites > 0) unless on (job, placement) (kedge_fleet_placement_scheduled_sites > 0)
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -213,6 +213,14 @@ groups:
           summary: "Placement {{ $labels.placement }} has been waiting for approval for 4 hours"
           description: "Run `kedge fleet status {{ $labels.placement }}` to see what needs approval."
           runbook_url: "docs/alerts.md#kedgerolloutneedsapproval"
+      - alert: KedgeRolloutWindowsMissed
+        expr: max by (job, placement) (kedge_fleet_placement_window_problem_sites) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Placement {{ $labels.placement }} cannot use the maintenance windows of {{ $value }} of its sites"
+          description: "These sites get no updates. Run `kedge fleet status {{ $labels.placement }}` to see which they are."
+          runbook_url: "docs/alerts.md#kedgerolloutwindowsmissed"
       - alert: KedgeRolloutSitesFailing
         expr: sum by (job, placement) (max by (job, placement, state) (kedge_fleet_placement_sites{state=~"blocked|failed"})) > 0 unless on (job, placement) kedge_fleet_placement_phase{phase="Halted"}
         for: 15m

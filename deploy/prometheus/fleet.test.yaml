@@ -144,6 +144,9 @@ tests:
       - {series: 'kedge_fleet_placement_downloading_sites{job="kedge",placement="stuck"}', values: '0x300'}
       - {series: 'kedge_fleet_placement_phase{job="kedge",placement="downloading",phase="Progressing"}', values: '1x300'}
       - {series: 'kedge_fleet_placement_downloading_sites{job="kedge",placement="downloading"}', values: '1x300'}
+      - {series: 'kedge_fleet_placement_scheduled_sites{job="kedge",placement="scheduled"}', values: '1x300'}
+      - {series: 'kedge_fleet_placement_window_problem_sites{job="kedge",placement="scheduled"}', values: '1x300'}
+      - {series: 'kedge_fleet_placement_phase{job="kedge",placement="scheduled",phase="Progressing"}', values: '1x300'}
       - {series: 'kedge_fleet_placement_phase{job="kedge",placement="soaking",phase="Soaking"}', values: '1x300'}
       - {series: 'kedge_fleet_placement_phase{job="kedge",placement="paused",phase="Paused"}', values: '1x300'}
       - {series: 'kedge_fleet_placement_phase{job="kedge",placement="waiting",phase="NeedsApproval"}', values: '1x300'}
@@ -164,6 +167,7 @@ tests:
           - {labels: '{alertname="KedgeRolloutSitesFailing",placement="blocked"}', value: 1}
           - {labels: '{alertname="KedgeRolloutSitesFailing",placement="failed"}', value: 1}
           - {labels: '{alertname="KedgeRolloutStuck",placement="stuck"}', value: 1}
+          - {labels: '{alertname="KedgeRolloutWindowsMissed",placement="scheduled"}', value: 1}
       - expr: 'count by (alertname, placement) (ALERTS{alertstate="firing"})'
         eval_time: 250m
         exp_samples:
@@ -171,6 +175,7 @@ tests:
           - {labels: '{alertname="KedgeRolloutSitesFailing",placement="blocked"}', value: 1}
           - {labels: '{alertname="KedgeRolloutSitesFailing",placement="failed"}', value: 1}
           - {labels: '{alertname="KedgeRolloutStuck",placement="stuck"}', value: 1}
+          - {labels: '{alertname="KedgeRolloutWindowsMissed",placement="scheduled"}', value: 1}
           - {labels: '{alertname="KedgeRolloutNeedsApproval",placement="waiting"}', value: 1}
 
   - name: a fleet controller that hangs or is gone, and one that was replaced

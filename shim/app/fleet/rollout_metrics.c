@@ -27,7 +27,17 @@ struct rollout_metrics {
 
 /* --- the page --------------------------------------------------------------------------------- */
 
-enum { PHASE, STALLED, WARNING, SITES, DOWNLOADING, PLACEMENT_METRICS };
+enum {
+	PHASE,
+	STALLED,
+	WARNING,
+	SITES,
+	DOWNLOADING,
+	SCHEDULED,
+	ROLLED_BACK,
+	WINDOWS,
+	PLACEMENT_METRICS
+};
 
 static const struct metric_row heads[PLACEMENT_METRICS] = {
 	[PHASE] = {"placement_phase", "Always 1. The label gives the phase of the Placement.", 0},
@@ -38,6 +48,22 @@ static const struct metric_row heads[PLACEMENT_METRICS] = {
 	[SITES] = {"placement_sites", "The Placement's selected sites in each state.", 0},
 	[DOWNLOADING] = {"placement_downloading_sites",
 			 "The Placement's waiting sites that are downloading images.", 0},
+	[SCHEDULED] = {"placement_scheduled_sites",
+		       "The Placement's waiting sites whose maintenance window is closed.", 0},
+	[ROLLED_BACK] = {"placement_rolled_back_sites",
+			 "The Placement's failed sites that run their last good revision again.",
+			 0},
+	[WINDOWS] =
+		{"placement_window_problem_sites",
+		 "The Placement's sites that have an invalid window, or have missed three windows.",
+		 0},
+};
+
+static const char *const count_paths[PLACEMENT_METRICS] = {
+	[DOWNLOADING] = "status.sitesDownloading",
+	[SCHEDULED] = "status.sitesScheduled",
+	[ROLLED_BACK] = "status.sitesRolledBack",
+	[WINDOWS] = "status.sitesWithWindowProblems",
 };
 
 /* A client can write any text into a status, which must not make the whole page unreadable. */
@@ -61,9 +87,10 @@ static bool write_placement(struct buffer *parts, const char *name, const json_t
 	fits &= buffer_append_format(&parts[WARNING],
 				     FAMILY "placement_warning{placement=\"%s\"} %d\n", name,
 				     *object_json_text(placement, "status.warning") != 0);
-	fits &= buffer_append_format(
-		&parts[DOWNLOADING], FAMILY "placement_downloading_sites{placement=\"%s\"} %lld\n",
-		name, (long long)object_json_integer(placement, "status.sitesDownloading"));
+	for (size_t i = DOWNLOADING; i < PLACEMENT_METRICS; i++)
+		fits &= buffer_append_format(
+			&parts[i], FAMILY "%s{placement=\"%s\"} %lld\n", heads[i].name, name,
+			(long long)object_json_integer(placement, count_paths[i]));
 	for (void *at = json_object_iter(sites); at; at = json_object_iter_next(sites, at)) {
 		const char *state = json_object_iter_key(at);
 
