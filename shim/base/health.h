@@ -5,7 +5,7 @@
  * One table says all of it: each figure has a field here, a number in api/proto/sync.proto and the
  * metric kedge_site_NAME at the hub.  All are int64_t and not negative; 0: not known, or none.
  *
- * Ownership: version and problems are borrowed. */
+ * Ownership: the texts are borrowed. */
 #ifndef SHIM_BASE_HEALTH_H
 #define SHIM_BASE_HEALTH_H
 
@@ -51,8 +51,9 @@
 	  " if not since it started.")
 
 struct health {
-	struct bytes version;  /* of kedge, for people */
-	struct bytes problems; /* number 22: the text of a problem_list */
+	struct bytes version;	     /* of kedge, for people */
+	struct bytes problems;	     /* number 22: the text of a problem_list */
+	struct bytes service_ranges; /* number 23: see sync/kube/service_ranges.h */
 #define HEALTH_FIELD(number, name, help) int64_t name;
 	HEALTH_FIGURES(HEALTH_FIELD)
 #undef HEALTH_FIELD

@@ -23,6 +23,7 @@
 #include "sync/host/health_pace.h"
 #include "sync/host/watermark.h"
 #include "sync/inspect/inspect.h"
+#include "sync/kube/service_ranges.h"
 #include "sync/ledger/stamper.h"
 #include "sync/ledger/stampers.h"
 #include "sync/link/link.h"
@@ -108,6 +109,7 @@ struct sync_site_counters {
 	int64_t even_ms; /* wall, when a peer was last seen to lack nothing; 0: never */
 	struct root_watch root;
 	int64_t held_at_peer; /* keys with held changes, as the peer last reported them */
+	struct service_ranges ranges_at_peer; /* likewise */
 };
 
 /* The daemon's files read it; site.c and site_links.c write it. */

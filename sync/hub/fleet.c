@@ -4,6 +4,7 @@
 #include "shim/base/crc32c.h"
 #include "shim/base/thresholds.h"
 #include "sync/engine/review/review_twin.h"
+#include "sync/host/own_ranges.h"
 #include "sync/host/peer_history.h"
 #include "sync/host/refusal.h"
 #include "sync/hub/etcd/state.h"
@@ -252,15 +253,36 @@ static bool has_news_of_problems(struct fleet *fleet, const struct health *healt
 	return fleet->told_problems != before;
 }
 
+/* A delivery of Services waits for the ranges, so they are reported as promptly as problems. */
+static bool has_news_of_ranges(struct fleet *fleet, struct service_ranges *ranges)
+{
+	struct daemon_site *own = fleet->daemon->hub ? NULL : daemon_only_site(fleet->daemon);
+	uint32_t before = fleet->told_ranges;
+	const struct sync_conn *conn;
+
+	if (!own || !own->site->config.is_twin || list_is_empty(&own->site->conns))
+		return false;
+	conn = container_of(own->site->conns.next, struct sync_conn, node);
+	*ranges = own_ranges_read(own->site->engine);
+	if (conn->status.ready)
+		fleet->told_ranges = ranges->text[0] ? crc32c((uint32_t)conn->since_ms,
+							      bytes_of_string(ranges->text))
+						     : 0;
+	return fleet->told_ranges != before;
+}
+
 /* A site says how it is; and a hub, to sites that listen: one whose disk is full takes nothing from
  * them, and they can tell people why. */
 static void tell(struct fleet *fleet, bool is_time)
 {
+	struct service_ranges ranges = {0};
 	struct health health = {0};
 
 	if (!fleet->daemon->options.health)
 		return;
 	fleet->daemon->options.health(fleet->daemon->options.health_context, &health);
+	is_time |= has_news_of_ranges(fleet, &ranges);
+	health.service_ranges = bytes_of_string(ranges.text);
 	if (!has_news_of_problems(fleet, &health) && !is_time &&
 	    health.nospace_alarm == fleet->told_full)
 		return;
@@ -304,8 +326,10 @@ void fleet_hear(struct fleet *fleet, const struct sync_conn *conn, const struct 
 	if (!site)
 		return;
 	conn->site->counters.held_at_peer = health->held;
+	conn->site->counters.ranges_at_peer = service_ranges_parse(health->service_ranges);
 	site->health = *health;
-	site->health.version = site->health.problems = bytes_of(NULL, 0);
+	site->health.version = site->health.problems = site->health.service_ranges =
+		bytes_of(NULL, 0);
 	site->problems = problem_list_parse(health->problems);
 	/* An older release reports only its alarms. */
 	site->lists_problems =

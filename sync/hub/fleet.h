@@ -76,6 +76,7 @@ struct fleet {
 	int64_t told_full;	/* a hub's own alarm, as its sites know it */
 	bool told_held;		/* whether a site holds changes, as its hub knows it */
 	uint32_t told_problems; /* a digest of what a site has told its hub; 0: no problem */
+	uint32_t told_ranges;	/* the same for the Service ranges */
 	int64_t first_slot;	/* since when there are lags */
 	int64_t slot;
 };

@@ -7,7 +7,7 @@
  *   spec    profile
  *   status  state, message, linkedSince, lastSyncTime, lagSeconds, lagRevisions, conflicts, held,
  *	     heldAtSite, namespaces, stateRoot, stateRootEqual, stateRootTime, problems,
- *	     partialTwin; the conditions Ready and Healthy
+ *	     partialTwin, serviceRanges; the conditions Ready and Healthy
  *
  * A hub writes both; they never travel (sync/rules).  docs/reference/site-resource.md tells people
  * of them.
@@ -17,6 +17,7 @@
 
 #include "shim/base/problem_list.h"
 #include "sync/kube/object.h"
+#include "sync/kube/service_ranges.h"
 
 /* Below the registry. */
 #define SITE_CARDS "kedge.dev/sites/"
@@ -70,6 +71,7 @@ struct site_card {
 	bool is_partial;	 /* sync/engine/peer/twin_state.h */
 	bool root_is_equal;
 	char root[CARD_ROOT_BYTES];
+	struct service_ranges service_ranges;
 };
 
 #define CARD_PLACES 2 /* a site's twin, and the hub's own registry */

@@ -64,6 +64,8 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 	card->conflicts = object_json_integer(row, "conflicts");
 	card->held = object_json_integer(row, "held");
 	card->held_at_site = object_json_integer(row, "held-at-site");
+	card->service_ranges =
+		service_ranges_parse(bytes_of_string(object_json_text(row, "service-ranges")));
 	card->is_partial = json_object_get(row, "partial-twin");
 }
 

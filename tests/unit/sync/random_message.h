@@ -406,6 +406,7 @@ static inline void random_message(struct arena *arena, enum message_kind kind,
 	case MESSAGE_HEALTH:
 		message->as.health.version = random_run(arena, 0, HEALTH_VERSION_BYTES_MAX);
 		message->as.health.problems = random_run(arena, 0, 80);
+		message->as.health.service_ranges = random_run(arena, 0, 80);
 #define HEALTH_RANDOM(number, name, help) message->as.health.name = (int64_t)random_number(63);
 		HEALTH_FIGURES(HEALTH_RANDOM)
 #undef HEALTH_RANDOM
@@ -581,7 +582,8 @@ static inline bool same_health(const struct health *a, const struct health *b)
 		return false;
 	HEALTH_FIGURES(HEALTH_SAME)
 #undef HEALTH_SAME
-	return bytes_equal(a->version, b->version) && bytes_equal(a->problems, b->problems);
+	return bytes_equal(a->version, b->version) && bytes_equal(a->problems, b->problems) &&
+	       bytes_equal(a->service_ranges, b->service_ranges);
 }
 
 static inline bool same_held_set(const struct held_set *a, const struct held_set *b)
