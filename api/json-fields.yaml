@@ -120,6 +120,7 @@ outputs:
         held-at-site, site-problems, namespaces: >-
           For a site at another hub, the number of changes that the site holds, the problems that it reports, and its
           namespace filter
+        service-ranges: For a site at another hub, the ranges of cluster IPs that the site reports
         roots, compared: Whether the state hashes were `equal` or `DIFFERENT` at the last comparison, and its time
         stalled, stalled-ms, stalled-why: >-
           The [cause of a stall](../how-to/manage-sites.md#fix-stalled-replication), its duration and an explanation

@@ -213,7 +213,8 @@ static void adopt_block(struct site_slot *slot)
 	    !slot->is_unvalidated || !state || strcmp(state, "Blocked") != 0)
 		return;
 	slot->state = DELIVERY_BLOCKED;
-	control_block(slot, "The fleet API server rejects an object with the site's values");
+	control_block(slot, "The fleet API server finds that an object does not suit the site's "
+			    "values or its Kubernetes version");
 	for (size_t i = 0; i < json_array_size(problems); i++)
 		if (object_json_is(json_array_get(problems, i), "site", slot->site->name))
 			control_block(slot,

@@ -46,6 +46,10 @@ struct fleet_store {
 	 * value is valid, the message is a phrase that follows the key.  May be NULL. */
 	enum fleet_validity (*validate)(void *context, struct bytes key, struct bytes value,
 					char ret_message[FLEET_MESSAGE_BYTES]);
+	/* Whether the fleet apiserver's Kubernetes version keeps all of this built-in object.  If
+	 * not, the message is a phrase such as "disables the field spec.x".  May be NULL. */
+	enum fleet_validity (*supports)(void *context, struct bytes key, struct bytes value,
+					char ret_message[FLEET_MESSAGE_BYTES]);
 };
 
 #endif

@@ -37,15 +37,17 @@ fleet_hub_start() { # FLAGS... of the hub; afterwards `kedge fleet` finds it wit
 	export ETCDCTL_ENDPOINTS
 }
 
-# NAME: starts a control plane with one simulated node on the store of that name.
+# NAME [FLAGS...]: starts a control plane with one simulated node on the store of that name. The node reports
+# NODE_VERSION, or else the version of the API server.
 simulated_cluster_start() {
 	local name=$1
-	control_plane_start "$name" || die "the control plane of $name does not start"
+	control_plane_start "$@" || die "the control plane of $name does not start"
 	at_site "$name" create -f - >/dev/null <<YAML || die "cannot create the node of $name"
 apiVersion: v1
 kind: Node
 metadata: {name: till, annotations: {kwok.x-k8s.io/node: fake}}
 status:
+  nodeInfo: {kubeletVersion: ${NODE_VERSION:-$(kube-apiserver --version | cut -d " " -f 2)}}
   allocatable: {cpu: "8", memory: 16Gi, pods: "110"}
   capacity: {cpu: "8", memory: 16Gi, pods: "110"}
 YAML

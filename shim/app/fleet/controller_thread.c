@@ -30,6 +30,7 @@ struct controller_thread {
 	struct etcd_store store; /* first, because it is also the context of validate() */
 	struct rules *rules;
 	struct validator validator;
+	struct validator version_validator;
 	struct fleet_controller *controller;
 	struct etcd_watch *watches[2];
 	uv_thread_t thread;
@@ -116,6 +117,14 @@ static enum fleet_validity validate(void *context, struct bytes key, struct byte
 	return validator_check(&thread->validator, key, value, ret_message);
 }
 
+static enum fleet_validity supports(void *context, struct bytes key, struct bytes value,
+				    char ret_message[FLEET_MESSAGE_BYTES])
+{
+	struct controller_thread *thread = context;
+
+	return validator_check(&thread->version_validator, key, value, ret_message);
+}
+
 static void run(void *context)
 {
 	struct controller_thread *thread = context;
@@ -131,7 +140,7 @@ static void run(void *context)
 		if (step == FLEET_STEP_IDLE && !has_changes && ++pauses < IDLE_PAUSES_MAX)
 			continue;
 		pauses = 0;
-		thread->validator.spent_ms = 0;
+		thread->validator.spent_ms = thread->version_validator.spent_ms = 0;
 		step = fleet_controller_step(thread->controller);
 		if (step != FLEET_STEP_FAILED)
 			thread->success_s = clock_system.wall_ms(NULL) / MS_PER_SECOND;
@@ -208,6 +217,9 @@ static int start(struct controller_thread *thread, const struct invocation *call
 	thread->store.store.validate = validate;
 	thread->validator.clock = &clock_system;
 	thread->validator.dry_run = dry_run_create;
+	thread->store.store.supports = supports;
+	thread->version_validator.clock = &clock_system;
+	thread->version_validator.dry_run = dry_run_compare;
 	if (start_watches(thread, hub, problem))
 		return verb_cannot(problem, "watch the hub");
 	config.rules = thread->rules;
@@ -249,6 +261,7 @@ void controller_thread_use_apiserver(struct controller_thread *thread,
 				     const struct apiserver *server)
 {
 	thread->validator.server = server;
+	thread->version_validator.server = server;
 }
 
 int64_t controller_thread_success_s(const struct controller_thread *thread)
@@ -271,6 +284,7 @@ void controller_thread_stop(struct controller_thread *thread)
 	fleet_controller_free(thread->controller);
 	etcd_client_free(thread->store.client);
 	validator_fini(&thread->validator);
+	validator_fini(&thread->version_validator);
 	rules_free(thread->rules);
 	buffer_fini(&thread->keys);
 	uv_cond_destroy(&thread->changed);

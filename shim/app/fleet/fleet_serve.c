@@ -18,6 +18,11 @@
 #define ROUND_PAUSE_MS 2000
 #define ROUND_PAUSE_FACTOR 5 /* times a round's duration, which bounds the load of a large fleet */
 
+/* Webhooks run at the sites, and the other two admission plugins need controllers. */
+#define PLUGINS_OF_SITES "ValidatingAdmissionWebhook,MutatingAdmissionWebhook,ServiceAccount,ResourceQuota"
+/* These would apply the fleet's classes, which may be meant for other sites. */
+#define PLUGINS_OF_CLASSES "DefaultStorageClass,DefaultIngressClass,Priority,PersistentVolumeClaimResize"
+
 struct fleet_service {
 	struct apiserver_settings settings;
 	struct apiserver server;
@@ -164,10 +169,8 @@ int fleet_serve_run(const struct invocation *call)
 				.name = "fleet",
 				.registry = FLEET_REGISTRY,
 				.node_ports = FLEET_NODE_PORTS,
-				/* Webhooks run at the sites, and the others need controllers. */
 				.disabled_admission_plugins =
-					"ValidatingAdmissionWebhook,MutatingAdmissionWebhook,"
-					"ServiceAccount,ResourceQuota",
+					PLUGINS_OF_SITES "," PLUGINS_OF_CLASSES,
 			},
 	};
 	int given_minor = 0, status = kube_version_of_flag(call, &given_minor);

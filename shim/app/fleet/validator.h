@@ -28,7 +28,7 @@ struct validator {
 	size_t recent_bytes;
 };
 
-/* Implements fleet_store.validate. */
+/* Implements fleet_store.validate and fleet_store.supports. */
 enum fleet_validity validator_check(struct validator *validator, struct bytes key,
 				    struct bytes value, char ret_message[FLEET_MESSAGE_BYTES]);
 void validator_fini(struct validator *validator);

@@ -111,7 +111,9 @@ struct tracked_site {
 	bool are_nodes_counted; /* No Node has changed since the next field was set. */
 	bool has_several_nodes;
 	json_t *labels;
-	json_t *namespaces; /* the list that the hub replicates, as a string; NULL: all */
+	json_t *namespaces;	  /* the list that the hub replicates, as a string; NULL: all */
+	json_t *service_ranges;	  /* status.serviceRanges of the Site; NULL: unknown */
+	json_t *unreported_since; /* status.linkedSince, until the site reports its health */
 	char values[REVISION_NAME_BYTES];
 	struct site_window window;
 	struct site_slot *slots;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/control/control_checks.h"
 
+#include "sync/fleet/control/control_compatibility.h"
 #include "sync/fleet/plan/site_checks.h"
 
-#define NODES_MAX 20	  /* that are read to find the site's version */
 #define SECRETS_MAX 20	  /* that are read to find out whether the site encrypts them */
 #define SERVICES_MAX 2000 /* that are read to find addresses in use */
 
@@ -36,22 +36,16 @@ static bool writes_resource(const struct site_changes *changes, const char *reso
 	return false;
 }
 
-bool control_check_site(struct fleet_controller *controller, struct workspace *work,
-			struct site_slot *slot, const struct site_delivery *delivery, char *message)
+static bool may_begin(struct fleet_controller *controller, struct workspace *work,
+		      const struct tracked_site *site, const struct site_delivery *delivery,
+		      char *message)
 {
-	const struct tracked_site *site = slot->site;
-	int minor = controller->config.kubernetes_minor;
 	const char *namespaces = json_string_value(site->namespaces);
 	const struct range_result *found;
 
 	if (namespaces && !site_check_namespaces(delivery->rules, namespaces, delivery->target,
 						 delivery->site, message))
 		return false;
-	if (minor && delivery->target->count) {
-		found = read_resource(controller, work, delivery->site, "minions/", NODES_MAX);
-		if (!found || !site_check_version(found, minor, message))
-			return false;
-	}
 	if (writes_resource(&delivery->changes, "secrets/") &&
 	    !control_accepts_secrets(controller, work, site, message))
 		return false;
@@ -63,4 +57,13 @@ bool control_check_site(struct fleet_controller *controller, struct workspace *w
 			return false;
 	}
 	return site_plan_check(work, delivery, message);
+}
+
+/* Compatibility comes last, so that a wait for its answers hides no other cause. */
+bool control_check_site(struct fleet_controller *controller, struct workspace *work,
+			struct site_slot *slot, const struct site_delivery *delivery, char *message)
+{
+	return (delivery->receipt.applying[0] ||
+		may_begin(controller, work, slot->site, delivery, message)) &&
+	       control_check_compatibility(controller, work, slot, delivery, message);
 }

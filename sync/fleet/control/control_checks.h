@@ -5,7 +5,8 @@
 
 #include "sync/fleet/control/control.h"
 
-/* false: the message says why the delivery cannot begin, or a read failed. */
+/* false: a read failed, or the message says why the site is blocked.  An empty message means that
+ * the delivery must wait. */
 bool control_check_site(struct fleet_controller *controller, struct workspace *work,
 			struct site_slot *slot, const struct site_delivery *delivery,
 			char *message);

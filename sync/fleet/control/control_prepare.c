@@ -103,9 +103,8 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 	slot->has_bad_value = !control_render_fields(controller, work, slot, delivery, message);
 	slot->is_unvalidated = receipt->fields && !controller->config.store->validate;
 	return !slot->has_bad_value && control_expand_claims(controller, work, delivery, message) &&
-	       control_admit(controller, work, delivery->target, delivery, message) &&
-	       (receipt->applying[0] ||
-		control_check_site(controller, work, slot, delivery, message));
+	       control_admit(controller, work, delivery->target, delivery) &&
+	       control_check_site(controller, work, slot, delivery, message);
 }
 
 bool control_prepare(struct fleet_controller *controller, struct workspace *work,

@@ -130,6 +130,8 @@ void control_free_site(struct fleet_controller *controller, struct tracked_site 
 	json_decref(site->labels);
 	json_decref(site->namespaces);
 	json_decref(site->window.text);
+	json_decref(site->service_ranges);
+	json_decref(site->unreported_since);
 	free(site);
 }
 
@@ -180,6 +182,12 @@ static bool take_site(const struct fleet_controller *controller, struct workspac
 	site->labels = json_incref(labels);
 	json_decref(site->namespaces);
 	site->namespaces = json_incref(object_json_at(object, "status.namespaces"));
+	json_decref(site->service_ranges);
+	site->service_ranges = json_incref(object_json_at(object, "status.serviceRanges"));
+	json_decref(site->unreported_since);
+	site->unreported_since = object_json_is(healthy, "reason", "NotReported")
+					 ? json_incref(object_json_at(object, "status.linkedSince"))
+					 : NULL;
 	site->needs_labels = true;
 	site->has_partial_twin = json_is_true(object_json_at(object, "status.partialTwin"));
 	site->is_disconnected =

@@ -96,7 +96,7 @@ struct bytes pod_defaults_priority(struct workspace *work, struct bytes pod, con
 	const char *preemption = object_json_text(class, "preemptionPolicy");
 	struct bytes spec = wire_edit_part(pod, WIRE_SPEC);
 
-	if (!class || stored_proto_field(spec, POD_PRIORITY_CLASS).size)
+	if (!class)
 		return pod;
 	spec = wire_edit_set_text(work, spec, POD_PRIORITY_CLASS,
 				  object_json_text(class, "metadata.name"));

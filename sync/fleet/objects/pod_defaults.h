@@ -10,7 +10,7 @@
 /* Adds the name, the token and the image pull secrets of a ServiceAccount.  `account` is NULL for
  * the ServiceAccount `default` of a new namespace. */
 struct bytes pod_defaults_account(struct workspace *work, struct bytes pod, const json_t *account);
-/* Applies the default PriorityClass, which may be NULL, unless the Pod names a class. */
+/* Adds the name, the value and the preemption policy of a PriorityClass, unless that is NULL. */
 struct bytes pod_defaults_priority(struct workspace *work, struct bytes pod, const json_t *class);
 
 #endif

@@ -3,33 +3,38 @@
 
 #include "sync/fleet/objects/object_kind.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define ADDRESS_BYTES 80
 #define NAMESPACE_KEY_BYTES 512 /* a registry's prefix, the resource and a name */
 
-bool site_check_version(const struct range_result *nodes, int fleet_minor,
-			char ret_message[FLEET_MESSAGE_BYTES])
+int site_minor_version(const struct range_result *nodes)
 {
 	long newest = 0;
 
-	for (size_t i = 0; i < nodes->kv_count && newest < fleet_minor; i++) {
+	for (size_t i = 0; i < nodes->kv_count; i++) {
 		json_t *node = stored_json(nodes->kvs[i].value);
 		const char *version = object_json_text(node, "status.nodeInfo.kubeletVersion");
 		long minor = strncmp(version, "v1.", 3) ? 0 : strtol(version + 3, NULL, 10);
 
-		newest = minor > newest ? minor : newest;
+		newest = minor > newest && minor <= INT_MAX ? minor : newest;
 		json_decref(node);
 	}
-	if (!newest || newest >= fleet_minor)
+	return (int)newest;
+}
+
+bool site_check_version(int site_minor, int fleet_minor, char ret_message[FLEET_MESSAGE_BYTES])
+{
+	if (!site_minor || site_minor >= fleet_minor)
 		return true;
 	message_set(
 		ret_message,
-		"The site's nodes run Kubernetes 1.%ld, which is older than the fleet apiserver's "
+		"The site's nodes run Kubernetes 1.%d, which is older than the fleet apiserver's "
 		"1.%d. Upgrade the site, or restart kedge fleet serve with --emulated-version "
-		"1.%ld",
-		newest, fleet_minor, newest);
+		"1.%d",
+		site_minor, fleet_minor, site_minor);
 	return false;
 }
 

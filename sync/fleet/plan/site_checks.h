@@ -8,9 +8,10 @@
 #include "shim/store/store.h"
 #include "sync/fleet/records/revision.h"
 
-/* An apiserver is at least as new as its newest node.  A site without a readable version passes. */
-bool site_check_version(const struct range_result *nodes, int fleet_minor,
-			char ret_message[FLEET_MESSAGE_BYTES]);
+/* The minor version of the newest node, or 0.  An apiserver is at least as new as that node. */
+int site_minor_version(const struct range_result *nodes);
+/* A site without a readable version passes. */
+bool site_check_version(int site_minor, int fleet_minor, char ret_message[FLEET_MESSAGE_BYTES]);
 
 /* Whether the hub replicates the namespaces of the receipt and of all objects. */
 bool site_check_namespaces(const struct rules *rules, const char *namespaces,

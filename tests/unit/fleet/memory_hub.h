@@ -23,6 +23,8 @@ static struct {
 	struct bytes changed[HUB_KEYS_MAX];
 	size_t changed_count;
 	struct fleet_controller *controller;
+	/* For the next controller; commands never have it. */
+	enum fleet_validity (*supports)(void *, struct bytes, struct bytes, char *);
 } hub;
 
 static inline size_t hub_index_of(struct bytes key)
@@ -149,8 +151,11 @@ static inline struct fleet_controller *hub_new_controller(const char *only_site)
 						 .read = hub_read,
 						 .was_too_large = hub_was_too_large,
 						 .commit = hub_commit};
+	static struct fleet_store serving;
 
-	return fleet_controller_new(&(struct fleet_config){.store = &store,
+	serving = store;
+	serving.supports = hub.supports;
+	return fleet_controller_new(&(struct fleet_config){.store = only_site ? &store : &serving,
 							   .rules = rules,
 							   .kubernetes_minor = 37,
 							   .quiet_ms = 2000,

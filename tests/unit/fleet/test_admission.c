@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The checks and defaults of a site's apiserver. */
+/* The defaults of a site's apiserver. */
 #include "sync/fleet/control/control_admission.h"
 #include "sync/fleet/edit/wire_edit.h"
 #include "tests/unit/fleet/shop.h"
 #include "tests/unit/fleet/wire_objects.h"
 
-#define WIDGETS "apiextensions.k8s.io/customresourcedefinitions/widgets.example.com"
 #define INGRESS "ingress/shop/x"
-
-static char message[FLEET_MESSAGE_BYTES];
 
 static bool admit(struct site_change *change, const struct fleet_revision *target)
 {
@@ -19,31 +16,7 @@ static bool admit(struct site_change *change, const struct fleet_revision *targe
 					 .read_end = 1};
 
 	change->twin = hub_find(site_twin_key(&work, "berlin", change->key));
-	return control_admit(hub.controller, &work, target, &delivery, message);
-}
-
-static struct bytes definition(const char *version)
-{
-	return object_of("CustomResourceDefinition", FLEET_UID, "",
-			 TEXT("'spec':{'versions':[{'name':'%s'}]}", version));
-}
-
-static void a_custom_resource_needs_its_version_at_the_site_or_in_the_target(void **state)
-{
-	struct revision_object brought = {.key = BYTES_LITERAL(WIDGETS), .value = definition("v2")};
-	struct site_change change = {
-		.key = BYTES_LITERAL("example.com/widgets/shop/x"),
-		.after = JSON("{'apiVersion':'example.com/v2','kind':'Widget'}")};
-
-	(void)state;
-	begin();
-	assert_false(admit(&change, &revision_empty));
-	assert_contains(message, "widgets.example.com");
-	hub_put(BERLIN WIDGETS, definition("v1"));
-	assert_false(admit(&change, &revision_empty));
-	assert_true(admit(&change, &(struct fleet_revision){.objects = &brought, .count = 1}));
-	hub_put(BERLIN WIDGETS, definition("v2"));
-	assert_true(admit(&change, &revision_empty));
+	return control_admit(hub.controller, &work, target, &delivery);
 }
 
 static void put_default_class(const char *name, int year)
@@ -84,6 +57,7 @@ static void an_ingress_gets_and_keeps_the_default_class_of_its_site(void **state
 	add_manager(BERLIN INGRESS);
 	assert_contains(site_summary("berlin"), "Ready:");
 	put_default_class("traefik", 2021);
+	put_default_class("named", 2019);
 	assert_string_equal(class_after("b.example", NO_OBJECT), "nginx");
 	assert_string_equal(class_after("c.example", STRING(4, "named")), "named");
 	assert_string_equal(class_after("d.example", NO_OBJECT), "traefik");
@@ -129,6 +103,38 @@ static void a_pod_gets_its_token_pull_secrets_and_priority(void **state)
 	assert_string_equal(json_at(pod, "spec.imagePullSecrets"), "[{'name':'p'}]");
 	assert_string_equal(field_of(pod, "spec.priorityClassName"), "named");
 	assert_string_equal(json_at(admitted_pod(STRING(8, "missing")), "spec.volumes"), "");
+	hub_put(BERLIN "priorityclasses/x", object_of("PriorityClass", SITE_UID, "", "'value':9"));
+	assert_string_equal(field_of(admitted_pod(STRING(24, "x")), "spec.priority"), "9");
+	assert_string_equal(field_of(admitted_pod(NO_OBJECT), "spec.priority"), "0");
+	pod = admitted_pod(WORKSPACE_JOIN(&work, STRING(24, "x"), workspace_number(&work, 25, 5)));
+	assert_string_equal(field_of(pod, "spec.priority"), "5");
+}
+
+static const char *admitted_class(struct bytes spec, size_t class_count)
+{
+	struct revision_object class = {
+		.key = BYTES_LITERAL("storageclasses/x"),
+		.value = object_of(
+			"StorageClass", FLEET_UID,
+			"'annotations':{'storageclass.kubernetes.io/is-default-class':'true'},",
+			"'provisioner':'p'")};
+	struct site_change change = {
+		.key = BYTES_LITERAL("persistentvolumeclaims/shop/x"),
+		.after = wire_object("v1", "PersistentVolumeClaim", "{}",
+				     MESSAGE(2, STRING(1, "ReadWriteOnce"), spec))};
+
+	assert_true(
+		admit(&change, &(struct fleet_revision){.objects = &class, .count = class_count}));
+	return field_of(change.after, "spec.storageClassName");
+}
+
+static void a_new_claim_gets_a_default_class_that_is_delivered_with_it(void **state)
+{
+	(void)state;
+	begin();
+	assert_string_equal(admitted_class(NO_OBJECT, 1), "x");
+	assert_string_equal(admitted_class(NO_OBJECT, 0), "");
+	assert_string_equal(admitted_class(STRING(5, ""), 1), "");
 }
 
 static bool orphans(const char *key, const char *uid)
@@ -158,7 +164,7 @@ static void an_unapproved_deletion_orphans_the_claims_that_it_owns(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_custom_resource_needs_its_version_at_the_site_or_in_the_target),
+		cmocka_unit_test(a_new_claim_gets_a_default_class_that_is_delivered_with_it),
 		cmocka_unit_test(an_ingress_gets_and_keeps_the_default_class_of_its_site),
 		cmocka_unit_test(a_pod_gets_its_token_pull_secrets_and_priority),
 		cmocka_unit_test(an_unapproved_deletion_orphans_the_claims_that_it_owns),

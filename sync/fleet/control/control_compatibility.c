@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/fleet/control/control_compatibility.h"
+
+#include "sync/fleet/control/control_classes.h"
+#include "sync/fleet/control/control_definitions.h"
+#include "sync/fleet/edit/service_address.h"
+#include "sync/fleet/objects/object_kind.h"
+#include "sync/fleet/plan/site_checks.h"
+#include "sync/kube/object.h"
+#include "sync/kube/service_ranges.h"
+
+#define NODES_MAX 20	     /* that are read to find the site's version */
+#define REPORT_WAIT_MS 10000 /* for the ranges of a site that has just connected */
+
+struct compatibility_check {
+	struct site_lookup lookup;
+	struct definition_cache definitions;
+	struct site_slot *slot;
+	bool has_fleet_version;
+	bool must_wait;
+	char message[FLEET_MESSAGE_BYTES];
+};
+
+/* --- Service ranges --------------------------------------------------------------------------- */
+
+static bool awaits_report(const struct tracked_site *site, int64_t now_ms)
+{
+	const char *since = json_string_value(site->unreported_since);
+	char earliest[KUBE_TIME_BYTES], latest[KUBE_TIME_BYTES];
+
+	if (!since)
+		return false;
+	kube_time(now_ms - REPORT_WAIT_MS, earliest);
+	kube_time(now_ms + REPORT_WAIT_MS, latest);
+	return strcmp(since, earliest) > 0 && strcmp(since, latest) < 0;
+}
+
+static bool has_address(struct workspace *work, struct bytes service, const char *address)
+{
+	struct service_addresses addresses = service_addresses_of(work, service);
+
+	for (size_t i = 0; i < addresses.count; i++)
+		if (!strcmp(addresses.list[i].text, address))
+			return true;
+	return false;
+}
+
+static bool check_ranges(struct compatibility_check *check, const struct site_change *change)
+{
+	const char *reported = json_string_value(check->slot->site->service_ranges);
+	struct workspace *work = check->lookup.work;
+	struct service_addresses addresses;
+	struct service_ranges ranges;
+
+	if (!key_starts_with(change->key, "services/specs/"))
+		return true;
+	if (!reported) {
+		check->must_wait |=
+			awaits_report(check->slot->site, check->lookup.delivery->now_ms);
+		return true;
+	}
+	ranges = service_ranges_parse(bytes_of_string(reported));
+	addresses = service_addresses_of(work, change->after);
+	for (size_t i = 0; i < addresses.count; i++) {
+		const char *address = addresses.list[i].text;
+
+		if (service_address_is_port(address) || !service_ranges_exclude(&ranges, address) ||
+		    has_address(work, change->twin.value, address))
+			continue;
+		message_set(check->message,
+			    "%.*s has the address %s in spec.clusterIPs, which is outside the "
+			    "site's Service ranges (%s). Add a ServiceCIDR at the site, or correct "
+			    "--service-cluster-ip-range of kedge fleet serve and create the "
+			    "Service again",
+			    BYTES_ARGS(change->key), address, ranges.text);
+		return false;
+	}
+	return true;
+}
+
+/* --- the Kubernetes version ------------------------------------------------------------------- */
+
+static bool check_version(struct compatibility_check *check)
+{
+	const struct range_op range = {.key = BYTES_LITERAL("minions/"), .limit = NODES_MAX};
+	struct site_lookup *lookup = &check->lookup;
+	int fleet_minor = lookup->controller->config.kubernetes_minor, minor;
+	const struct range_result *nodes;
+
+	if (!fleet_minor || !lookup->target->count || lookup->delivery->receipt.applying[0])
+		return true;
+	nodes = control_read_twin(lookup->controller, lookup->work, lookup->delivery->site, range);
+	minor = nodes ? site_minor_version(nodes) : 0;
+	check->has_fleet_version = minor == fleet_minor;
+	return site_check_version(minor, fleet_minor, check->message);
+}
+
+/* Plain data and custom resources have no feature gates.  A dry run of a large definition can take longer than a request may. */
+static bool needs_dry_run(struct bytes key)
+{
+	struct bytes resource = slice_until(key, '/');
+
+	return !object_kind_has(key, KIND_NO_STATUS | KIND_OWN_STATUS) &&
+	       slice_until(resource, '.').size == resource.size;
+}
+
+/* The fleet API server may have stored the object while it ran as a newer version.  Its answer says nothing about a newer site.  The object is sent without the site's values, so that all sites share one answer. */
+static bool check_support(struct compatibility_check *check, const struct site_change *change)
+{
+	const struct fleet_config *config = &check->lookup.controller->config;
+	char problem[FLEET_MESSAGE_BYTES];
+	enum fleet_validity validity;
+
+	if (!check->has_fleet_version || !needs_dry_run(change->key))
+		return true;
+	if (!config->store->supports) {
+		check->slot->is_unvalidated = true;
+		return true;
+	}
+	validity = config->store->supports(config->store->context, change->key, change->new->value,
+					   problem);
+	check->must_wait |= validity == FLEET_VALIDITY_UNKNOWN;
+	if (validity == FLEET_INVALID)
+		message_set(check->message,
+			    "%.*s does not suit the site's Kubernetes 1.%d, which %s. Upgrade the "
+			    "site, or change the object",
+			    BYTES_ARGS(change->key), config->kubernetes_minor, problem);
+	return validity != FLEET_INVALID;
+}
+
+/* --- all changes ------------------------------------------------------------------------------ */
+
+static bool is_exempt(struct workspace *work, const struct site_change *change)
+{
+	struct bytes value = change->after;
+	struct stored_object object;
+
+	if (change->twin.mod_revision && (object_kind_has(change->key, KIND_NEVER_UPDATED) ||
+					  bytes_equal(change->before, value)))
+		return true;
+	return memmem(value.data, value.size, SKIP_CHECKS_ANNOTATION,
+		      strlen(SKIP_CHECKS_ANNOTATION)) &&
+	       stored_open(work, value, &object) &&
+	       slice_is(stored_entry(work, &object, "annotations", SKIP_CHECKS_ANNOTATION), "true");
+}
+
+static bool check_change(struct compatibility_check *check, const struct site_change *change)
+{
+	struct site_lookup *lookup = &check->lookup;
+
+	if (change->kind != CHANGE_OBJECT || change->is_foreign || !change->after.size)
+		return true;
+	if (!control_check_definition(lookup, &check->definitions, change, check->message))
+		return false;
+	if (lookup->delivery->receipt.applying[0] || is_exempt(lookup->work, change))
+		return true;
+	/* A change that the hub holds may be the missing class, or a newer schema. */
+	if (!check->slot->site->has_held_at_hub &&
+	    (!control_check_schema(lookup, &check->definitions, change, check->message) ||
+	     !control_check_classes(lookup, change, check->message)))
+		return false;
+	return check_ranges(check, change) && check_support(check, change);
+}
+
+bool control_check_compatibility(struct fleet_controller *controller, struct workspace *work,
+				 struct site_slot *slot, const struct site_delivery *delivery,
+				 char *message)
+{
+	struct compatibility_check check = {
+		.lookup = {controller, work, .target = delivery->target, .delivery = delivery},
+		.slot = slot,
+	};
+	size_t at = delivery->receipt.applying[0] ? (size_t)delivery->receipt.progress : 0;
+	bool passes = check_version(&check);
+
+	/* A partial twin proves nothing, and gets no delivery. */
+	for (; passes && at < delivery->read_end && !slot->site->has_partial_twin; at++)
+		passes = check_change(&check, &delivery->changes.list[at]);
+	definition_cache_fini(&check.definitions);
+	if (controller->has_failed || work->failed)
+		return false;
+	if (passes && !check.must_wait)
+		return true;
+	slot->is_incompatible = !passes;
+	text_set(message, FLEET_MESSAGE_BYTES, check.message);
+	return false;
+}
