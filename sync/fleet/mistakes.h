@@ -27,11 +27,15 @@
 	X(OLD_COUNT, 8, "old-count", "the first health report after an answer counts as a check") \
 	X(RECREATE_BY_UID, 9, "recreate-by-uid", "a new UID at the fleet recreates an object") \
 	X(RECREATE_UNAPPROVED, 10, "recreate-unapproved", "a recreation needs no approval") \
+	X(NO_DOWNLOAD, 11, "no-download", "a site switches as soon as its holders exist") \
+	X(NO_LINEAGE, 12, "no-lineage", "no site counts as ahead of a restored hub") \
+	X(NEWEST_ONLY, 12, "newest-only", "a new release hides that a site is ahead") \
+	X(REPEAT_HOOKS, 12, "repeat-hooks", "the hooks of lost releases are forgotten") \
+	X(FOUND_ANSWER, 12, "found-answer", "an answer from a backup of the hub counts") \
 	X(ANY_HOUR, 13, "any-hour", "a delivery begins outside the site's window") \
 	X(FORGET_REJECTED, 14, "forget-rejected", "a rolled-back site does not count as failed") \
 	X(RETRY_REJECTED, 14, "retry-rejected", "a site gets a rejected release again") \
-	X(UNDO_MIGRATION, 15, "undo-migration", "a release with a migration is rolled back") \
-	X(NO_DOWNLOAD, 11, "no-download", "a site switches as soon as its holders exist")
+	X(UNDO_MIGRATION, 15, "undo-migration", "a release with a migration is rolled back")
 
 enum fleet_mistake_number {
 #define FLEET_MISTAKE_NUMBER(name, invariant, word, text) FLEET_MISTAKE_##name,

@@ -205,6 +205,23 @@ const struct command twin_commands[] = {
 		.run = fleet_reset_run,
 	},
 	{
+		.name = "fleet recover",
+		.argument = "[PLACEMENT]",
+		.summary = "Resume delivery to sites that are ahead of a restored hub",
+		.details = "Shows what the present objects would change at the sites whose release "
+			   "the hub has lost. Nothing changes without --yes. Repeat the lost "
+			   "changes first, or these sites are downgraded. Without an argument, the "
+			   "command covers all Placements.",
+		.examples = "kedge fleet recover\n"
+			    "kedge fleet recover --yes",
+		.flags = FLAGS(SWITCH("--yes", "Deliver the present objects to these sites, and to "
+					       "those that return later."),
+			       SWITCH("--skip-hooks", "Do not run the Helm hooks that have been "
+						      "released since the backup at these sites.")),
+		.traits = CONNECTS_TO_HUB | REPORTS,
+		.run = fleet_recover_run,
+	},
+	{
 		.name = "fleet remove",
 		.argument = "PLACEMENT",
 		.summary = "Delete a Placement's objects at a site that it no longer selects",

@@ -5,12 +5,14 @@
 #include "shim/app/client/hub_client.h"
 #include "shim/app/config/config_values.h"
 #include "shim/app/fleet/etcd_store.h"
+#include "shim/app/fleet/recovery_print.h"
 #include "shim/app/fleet/status_print.h"
 #include "shim/app/fleet/stored_rules.h"
 #include "shim/app/fleet/time_zones.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/fleet/commands.h"
+#include "sync/fleet/recover.h"
 
 #include <stdlib.h>
 #include <uv.h>
@@ -27,7 +29,9 @@ struct fleet_session {
 	char message[FLEET_MESSAGE_BYTES];
 };
 
-static int run_session(const struct invocation *call, int (*run)(struct fleet_session *session))
+/* The controller reads `only_site`, or all sites for NULL. */
+static int run_for_sites(const struct invocation *call, const char *only_site,
+			 int (*run)(struct fleet_session *session))
 {
 	struct fleet_session session = {.call = call, .site = invocation_text(call, "--site")};
 	int status = hub_client_open(&session.hub, call), minor = 0;
@@ -39,12 +43,12 @@ static int run_session(const struct invocation *call, int (*run)(struct fleet_se
 	if (!status)
 		status = stored_version_fetch(session.hub.etcd, &minor);
 	if (!status) {
-		session.controller = fleet_controller_new(
-			&(struct fleet_config){.store = &session.store.store,
-					       .rules = session.rules,
-					       .kubernetes_minor = minor,
-					       .zones = time_zones_of_system(),
-					       .only_site = session.site ? session.site : ""});
+		session.controller =
+			fleet_controller_new(&(struct fleet_config){.store = &session.store.store,
+								    .rules = session.rules,
+								    .kubernetes_minor = minor,
+								    .zones = time_zones_of_system(),
+								    .only_site = only_site});
 		status = session.controller ? run(&session)
 					    : verb_cannot("out of memory", "read the fleet");
 	}
@@ -52,6 +56,13 @@ static int run_session(const struct invocation *call, int (*run)(struct fleet_se
 	rules_free(session.rules);
 	hub_client_close(&session.hub);
 	return status;
+}
+
+static int run_session(const struct invocation *call, int (*run)(struct fleet_session *session))
+{
+	const char *site = invocation_text(call, "--site");
+
+	return run_for_sites(call, site ? site : "", run);
 }
 
 static int fail(const struct fleet_session *session, const char *operation)
@@ -240,6 +251,30 @@ static int reset(struct fleet_session *session)
 int fleet_reset_run(const struct invocation *call)
 {
 	return run_session(call, reset);
+}
+
+static int recover(struct fleet_session *session)
+{
+	const struct invocation *call = session->call;
+	unsigned flags = (invocation_has(call, "--yes") ? RECOVER_DECIDES : 0U) |
+			 (invocation_has(call, "--skip-hooks") ? RECOVER_SKIPS_HOOKS : 0U);
+	json_t *report =
+		fleet_recover(session->controller, call->argument, flags, session->message);
+	int status = EXIT_OK;
+
+	if (!report)
+		return fail(session, "recover");
+	if (call->format == OUTPUT_TEXT)
+		recovery_print(report);
+	else
+		status = print_report(session, report);
+	json_decref(report);
+	return status;
+}
+
+int fleet_recover_run(const struct invocation *call)
+{
+	return run_for_sites(call, NULL, recover);
 }
 
 static int remove_objects(struct fleet_session *session)

@@ -7,6 +7,7 @@
 
 int fleet_status_run(const struct invocation *call);
 int fleet_approve_run(const struct invocation *call);
+int fleet_recover_run(const struct invocation *call);
 int fleet_reset_run(const struct invocation *call);
 int fleet_remove_run(const struct invocation *call);
 

@@ -9,6 +9,7 @@
 #include "sync/fleet/control/control_health.h"
 #include "sync/fleet/control/control_image_warning.h"
 #include "sync/fleet/control/control_images.h"
+#include "sync/fleet/control/control_recovery.h"
 #include "sync/fleet/control/control_revisions.h"
 #include "sync/fleet/controller.h"
 #include "sync/fleet/objects/job_result.h"
@@ -91,8 +92,10 @@ struct site_slot {
 	bool is_unvalidated;  /* it needs objects with values that the store cannot validate */
 	int64_t fields;	      /* as in the receipt, but of the present values */
 	struct skipped_revision skipped;
-	bool may_continue; /* an unfinished delivery is not one from a backup of the hub */
-	int64_t retry_ms;  /* nothing is written before this time */
+	struct slot_recovery recovery;
+	int64_t found_answer; /* the generation of an answer that may be from a backup */
+	bool may_continue;    /* an unfinished delivery is not one from a backup of the hub */
+	int64_t retry_ms;     /* nothing is written before this time */
 	enum delivery_state state;
 	const char *label; /* the value for the Site's label; NULL: not known yet */
 };
@@ -157,6 +160,7 @@ struct tracked_placement {
 	const char *obstacle; /* the phase that keeps them from being released, or NULL */
 	char obstacle_message[FLEET_MESSAGE_BYTES];
 
+	int64_t sites_ahead, sites_past_current; /* see control_recovery.c */
 	struct rollout_situation situation;
 	struct rollout_verdict verdict;
 	int64_t next_release_ms, next_status_ms, next_copy_ms, next_cleanup_ms;

@@ -4,8 +4,9 @@
 #include "shim/base/log.h"
 #include "sync/fleet/edit/address_pool.h"
 #include "sync/fleet/edit/wire_edit.h"
+#include "sync/fleet/objects/automatic_addresses.h"
 
-#define SERVICE_KEYS "services/specs/"
+#define SITES_AHEAD_MAX 8 /* whose twins are read for the addresses of lost releases */
 #define SERVICES_MAX 10000   /* Further Services of the fleet keep their addresses. */
 #define CANDIDATES_MAX 65536 /* addresses that are tried for one Service */
 
@@ -66,6 +67,29 @@ static void note_revision(struct address_keeper *keeper, struct tracked_placemen
 			note_service(keeper, &revision->objects[i]);
 }
 
+/* Only the twins have the addresses of the releases that a restored hub has lost. */
+static void note_sites_ahead(struct address_keeper *keeper,
+			     const struct tracked_placement *placement)
+{
+	const struct range_op range = {.key = BYTES_LITERAL(SERVICE_KEYS), .limit = SERVICES_MAX};
+
+	for (size_t i = 0, count = 0; i < placement->slot_count && count < SITES_AHEAD_MAX; i++) {
+		const struct site_slot *slot = placement->slots[i];
+		const struct range_result *found;
+
+		if (!slot->recovery.is_ahead)
+			continue;
+		count++;
+		found = control_read_twin(keeper->controller, keeper->work, slot->site->name,
+					  range);
+		control_excuse_size(keeper->controller);
+		for (size_t k = 0; found && k < found->kv_count; k++)
+			note_service(keeper,
+				     &(struct revision_object){.key = found->kvs[k].key,
+							       .value = found->kvs[k].value});
+	}
+}
+
 static void note_revisions(struct address_keeper *keeper)
 {
 	struct tracked_placement *first = keeper->controller->placements;
@@ -81,6 +105,8 @@ static void note_revisions(struct address_keeper *keeper)
 			note_revision(keeper, one, one->slots[i]->receipt.revision, seen);
 		}
 	}
+	for (struct tracked_placement *one = first; one; one = one->next)
+		note_sites_ahead(keeper, one);
 	json_decref(seen);
 }
 

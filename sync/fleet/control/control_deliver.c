@@ -6,6 +6,7 @@
 #include "sync/fleet/control/control_fields.h"
 #include "sync/fleet/control/control_hooks.h"
 #include "sync/fleet/control/control_jobs.h"
+#include "sync/fleet/control/control_rebase.h"
 #include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/control/control_stability.h"
 #include "sync/fleet/control/control_window.h"
@@ -53,6 +54,8 @@ bool control_find_target(const struct site_slot *slot, struct rollout_target *re
 
 	*ret_target =
 		(struct rollout_target){is_removal ? "" : receipt->applying, receipt->sequence};
+	if (control_needs_recovery(slot))
+		return false;
 	if (receipt->applying[0])
 		return true;
 	if (slot->stage == PLACEMENT_NO_STAGE)
@@ -70,6 +73,8 @@ bool control_find_target(const struct site_slot *slot, struct rollout_target *re
 	if (is_skipped(slot, ret_target->revision) ||
 	    (control_has_rejected(slot) && placement->situation.is_withdrawn))
 		*ret_target = (struct rollout_target){receipt->revision, receipt->sequence};
+	if (control_recovery_withholds(slot, *ret_target))
+		return false;
 	if (strcmp(ret_target->revision, receipt->revision) != 0 ||
 	    control_may_deliver_fields(slot) ||
 	    hook_log_is_ahead(&placement->rollout.hooks, receipt, ret_target->sequence))
@@ -152,15 +157,19 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 		return ACTION_NONE;
 	if (cancels_removal(slot) || control_must_offer_fields(slot))
 		return ACTION_ASK;
-	if (!receipt->applying[0] &&
+	if (!receipt->applying[0] && !control_needs_recovery(slot) &&
 	    (slot->jobs.has_success || take_notes(controller, slot, &notes)))
 		return ACTION_RECORD;
-	if (slot->blocked ||
-	    (!needs_delivery(controller, slot) && !needs_holders(controller, slot)))
+	if (slot->blocked || (!needs_delivery(controller, slot) &&
+			      !needs_holders(controller, slot) && !slot->recovery.can_rebase))
 		return ACTION_NONE;
-	if (receipt->applying[0] && slot->may_continue)
+	/* The site may have a receipt that a restored hub lacks. */
+	if (!receipt->generation && slot->site->is_disconnected)
+		return ACTION_NONE;
+	if (receipt->applying[0] && slot->may_continue && !slot->recovery.can_rebase)
 		return ACTION_WRITE;
-	if (!receipt_is_asked(receipt))
+	if (!receipt_is_asked(receipt) ||
+	    (receipt->generation == slot->found_answer && !fleet_mistake(FOUND_ANSWER)))
 		return ACTION_ASK;
 	if (!receipt_is_answered(receipt))
 		return fleet_mistake(NO_ANSWER) ? ACTION_WRITE : ACTION_NONE;
@@ -319,6 +328,10 @@ static bool plan_objects(struct fleet_controller *controller, struct workspace *
 	enum image_gate gate;
 
 	*plan = (struct site_plan){.txn = {.work = work}};
+	if (slot->recovery.can_rebase)
+		return control_plan_rebase(controller, work, slot, delivery, plan);
+	/* Invariant 12: a site that is ahead gets no objects. */
+	fleet_assert(!slot->recovery.is_ahead);
 	if (!needs_delivery(controller, slot) && !is_early)
 		return control_plan_images(controller, slot, *delivery, plan);
 	control_find_target(slot, &target);

@@ -20,7 +20,10 @@ static int rank_as_source(const struct site_slot *slot, enum rollout_outcome out
 	if (outcome == OUTCOME_HALTED)
 		return slot->state == DELIVERY_FAILED && (slot->all_marks & MARK_FAILED) &&
 		       !strcmp(slot->receipt.revision, slot->placement->rollout.current);
-	return slot->state == DELIVERY_READY ? 2 : slot->state == DELIVERY_MODIFIED;
+	/* Helm must be able to repeat a lost upgrade, even if all sites are past it. */
+	if (slot->recovery.is_ahead)
+		return 1;
+	return slot->state == DELIVERY_READY ? 3 : 2 * (slot->state == DELIVERY_MODIFIED);
 }
 
 /* The name breaks ties, so that two controllers choose the same site. */
@@ -77,10 +80,12 @@ static struct bytes status_while_open(struct workspace *work, struct bytes deplo
 }
 
 /* A ready site lacks such an object only if the object has succeeded, or did not have to run. */
-static bool has_run(const struct site_slot *source, struct bytes key)
+static bool has_run(struct fleet_controller *controller, struct tracked_placement *placement,
+		    struct bytes key)
 {
-	const struct revision_object *object =
-		source->marked ? revision_find(source->marked, key) : NULL;
+	const struct fleet_revision *current =
+		control_revision(controller, placement, placement->rollout.current);
+	const struct revision_object *object = current ? revision_find(current, key) : NULL;
 
 	return object && (object->facts.is_hook_run || key_starts_with(key, "jobs/"));
 }
@@ -105,7 +110,7 @@ static bool copy_object(struct fleet_controller *controller, struct workspace *w
 		value = status_while_open(work, kvs[0].value);
 	else if (has_health(placement->spec.health, kvs[1].value, OBJECT_READY))
 		value = status_copy(work, kvs[0].value, kvs[1].value);
-	else if (source && !kvs[1].mod_revision && has_run(source, key))
+	else if (source && !kvs[1].mod_revision && has_run(controller, source->placement, key))
 		value = status_copy_succeeded(work, kvs[0].value);
 	if (!value.size)
 		return true;

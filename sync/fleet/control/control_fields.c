@@ -66,6 +66,7 @@ void control_examine_fields(struct fleet_controller *controller, struct site_slo
 bool control_has_new_fields(const struct site_slot *slot)
 {
 	return slot->fields != slot->receipt.fields && slot->stage != PLACEMENT_NO_STAGE &&
+	       !control_needs_recovery(slot) &&
 	       !strcmp(slot->receipt.revision, slot->placement->rollout.current);
 }
 

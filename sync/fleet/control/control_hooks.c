@@ -29,6 +29,18 @@ static bool has_new_run(const struct fleet_revision *revision, const struct flee
 	return false;
 }
 
+bool control_has_running_hook(struct fleet_controller *controller,
+			      struct tracked_placement *placement)
+{
+	const struct rollout *rollout = &placement->rollout;
+	const struct fleet_revision *current =
+		control_revision(controller, placement, rollout->current);
+	const struct fleet_revision *last =
+		control_revision(controller, placement, hook_log_last(&rollout->hooks));
+
+	return current && has_new_run(current, last ? last : &revision_empty);
+}
+
 static int64_t find_unneeded(const struct tracked_placement *placement)
 {
 	const struct hook_log *log = &placement->rollout.hooks;
@@ -112,6 +124,7 @@ static bool divert(const struct hook_route *route, const struct fleet_revision *
 
 	if (route->work->failed || !(revision = control_cache_revision(route->placement, revision)))
 		return false;
+	route->receipt->toward = delivery->sequence;
 	delivery->is_intermediate = true;
 	delivery->target = revision;
 	delivery->revision = revision->name;
@@ -230,6 +243,15 @@ static bool route_install(const struct hook_route *route, const struct hook_run 
 	return await(route, run->identity) && divert(route, &revision);
 }
 
+/* A repeated upgrade begins with workloads that may be older than those of a rebased site. */
+static bool has_older_workloads(const struct hook_route *route, const struct hook_step *step)
+{
+	const struct revision_object *hook =
+		revision_find_identity(step->logged, step->run->identity);
+
+	return step->run->sequence < route->receipt->recovering && hook && hook->facts.is_pre_hook;
+}
+
 /* Hooks that ran in one revision are replayed together. */
 static bool route_replay(const struct hook_route *route)
 {
@@ -256,7 +278,8 @@ static bool route_replay(const struct hook_route *route)
 	}
 	if (!first.run)
 		return true;
-	revision = hook_steps_replay(route->work, &first);
+	revision = has_older_workloads(route, &first) ? hook_steps_on_base(route->work, &first)
+						      : hook_steps_replay(route->work, &first);
 	if (is_early(route, first.run, &revision))
 		return route_early(route, &revision);
 	route->receipt->hook_sequence = first.run->sequence;
@@ -323,6 +346,7 @@ bool control_route_hooks(struct fleet_controller *controller, struct workspace *
 
 	assert(!delivery->receipt.applying[0]); /* A delivery that has begun keeps its target. */
 	route.message = ret_message;
+	route.receipt->toward = 0;
 	if (hook_log_is_awaited(route.log, route.receipt) && delivery->base->count)
 		return divert(&route, delivery->base); /* A reset runs the hook again. */
 	if (hook_log_is_ahead(route.log, route.receipt, delivery->sequence) &&

@@ -8,6 +8,9 @@
 
 #include "sync/fleet/control/control.h"
 
+/* Whether the current revision has a hook that has not passed all stages. */
+bool control_has_running_hook(struct fleet_controller *controller,
+			      struct tracked_placement *placement);
 /* Adds the hooks of a complete rollout to the record.  This must be stored before Helm learns
  * of their success, because Helm then deletes them.  false: it was not stored. */
 bool control_log_hooks(struct fleet_controller *controller, struct tracked_placement *placement);

@@ -179,7 +179,7 @@ static void take_rollout(struct fleet_controller *controller, struct bytes name,
 	if (!placement || placement->rollout_revision == kv->mod_revision)
 		return;
 	rollout_read(kv->value, &rollout);
-	if (strcmp(rollout.current, placement->rollout.current) != 0)
+	if (rollout_concerns_sites(&placement->rollout, &rollout))
 		control_queue_sites_of(controller, placement, false);
 	if (rollout.has_whole_releases != placement->rollout.has_whole_releases ||
 	    !rollout.current[0] != !placement->rollout.current[0])

@@ -20,6 +20,8 @@ struct site_delivery control_delivery(const struct fleet_controller *controller,
 		.values = view->values,
 		.replaces_existing = slot->placement->spec.replaces_existing,
 		.separates_revisions = slot->site->separates_revisions,
+		.was_healthy = !(slot->all_marks & ~MARK_MODIFIED) && !slot->jobs.worst,
+		.failed_job = slot->jobs.worst > JOB_RUNNING ? slot->jobs.identity : 0,
 		.receipt = slot->receipt,
 		.stored_receipt = control_receipt_in(view, slot->placement->name),
 		.txn_objects_max = controller->config.txn_objects_max,
@@ -57,7 +59,7 @@ static bool read_twins(struct fleet_controller *controller, struct workspace *wo
 		/* An object that comes from another Placement is updated from that version. */
 		if (changes[i].kind == CHANGE_OBJECT && !changes[i].before.size &&
 		    kvs[i].mod_revision && !changes[i].is_foreign &&
-		    delivery->receipt.request != REQUEST_RESET)
+		    !delivery->receipt.recovering && delivery->receipt.request != REQUEST_RESET)
 			changes[i].before =
 				control_released_version(controller, slot->site, &changes[i]);
 	}
@@ -83,13 +85,12 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 	if (!delivery->base && receipt->request == REQUEST_RESET)
 		delivery->base = &revision_empty;
 	if (!delivery->base || !delivery->target) {
-		message_set(
-			message,
-			"The site has revision %s, which the hub does not know. The hub may "
-			"have been restored from a backup. Repeat the changes that it has lost. "
-			"If the site stays blocked, run: kedge fleet reset %s --site %s",
-			delivery->base ? delivery->revision : receipt->revision,
-			delivery->placement, delivery->site);
+		message_set(message,
+			    "The site has revision %s, which the hub does not know. If the hub was "
+			    "restored from a backup, run: kedge fleet recover. If the site was, "
+			    "run: kedge fleet reset %s --site %s",
+			    delivery->base ? delivery->revision : receipt->revision,
+			    delivery->placement, delivery->site);
 		return false;
 	}
 	if (!receipt->applying[0] && delivery->revision[0] &&
@@ -135,7 +136,8 @@ void control_rehearse(struct fleet_controller *controller, struct site_slot *slo
 	struct workspace work;
 	struct site_plan plan;
 
-	if (slot->stage == PLACEMENT_NO_STAGE || slot->is_excluded || !rollout->current[0])
+	if (slot->stage == PLACEMENT_NO_STAGE || slot->is_excluded ||
+	    control_needs_recovery(slot) || !rollout->current[0])
 		return;
 	if (receipt->applying[0])
 		target.revision = receipt->applying;

@@ -214,6 +214,7 @@ static const char *release(struct fleet_controller *controller, struct tracked_p
 	/* After a restore of the hub, sites may have the next numbers of a counter. */
 	if (rollout.sequence < controller->now_ms)
 		rollout.sequence = controller->now_ms;
+	lineage_add(&rollout.lineage, rollout.sequence);
 	removals->sequence = rollout.sequence;
 	control_record_removals(controller, placement, removals,
 				is_approved(placement) || rollout.uninstalling, draft);

@@ -308,7 +308,8 @@ static bool may_begin_intermediate(const struct fleet_controller *controller,
 		const struct receipt *receipt = &placement->slots[i]->receipt;
 
 		if ((hook_log_is_ahead(&placement->rollout.hooks, receipt, INT64_MAX) ||
-		     (placement->spec.rolls_back && receipt->notes.good[0])) &&
+		     (placement->spec.rolls_back && receipt->notes.good[0]) ||
+		     control_needs_recovery(placement->slots[i])) &&
 		    receipt_is_fresh(receipt, controller->now_ms))
 			return true;
 	}

@@ -244,6 +244,7 @@ static void take_receipt(struct fleet_controller *controller, const struct site_
 	int stage = placement_stage_of(&placement->spec, view->site->labels);
 	struct kv stored = control_receipt_in(view, placement->name);
 	char message[FLEET_MESSAGE_BYTES];
+	bool is_new = !slot;
 	int64_t delivered;
 
 	if (!has_twin || (stage == PLACEMENT_NO_STAGE && !stored.mod_revision &&
@@ -260,6 +261,7 @@ static void take_receipt(struct fleet_controller *controller, const struct site_
 	slot->stage = stage;
 	slot->is_excluded = slot->has_bad_value = false;
 	slot->fields = 0;
+	slot->recovery = (struct slot_recovery){0};
 	control_block(slot, NULL);
 	if (view->receipts.more) {
 		slot->receipt = (struct receipt){0};
@@ -273,6 +275,9 @@ static void take_receipt(struct fleet_controller *controller, const struct site_
 		if (slot->receipt.delivered_generation != delivered)
 			slot->all_marks = MARK_STALE;
 		slot->may_continue |= !slot->receipt.applying[0];
+		if (is_new && receipt_is_answered(&slot->receipt))
+			slot->found_answer = slot->receipt.generation;
+		control_examine_recovery(controller, slot, stored.value);
 		check_namespaces(controller, slot);
 		control_examine_fields(controller, slot, &view->values);
 		return;

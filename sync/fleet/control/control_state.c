@@ -48,7 +48,7 @@ static struct delivery_facts facts_of(const struct fleet_controller *controller,
 		.has_partial_twin = slot->site->has_partial_twin,
 		.has_held_changes = slot->site->has_held_changes,
 		.is_blocked = slot->blocked != NULL,
-		.is_excluded = slot->is_excluded,
+		.is_excluded = slot->is_excluded || control_needs_recovery(slot),
 		.needs_refresh = control_needs_refresh(slot) || control_has_new_fields(slot) ||
 				 slot->images.is_pending,
 		.download = control_download_state(slot, controller->now_ms),
@@ -164,4 +164,5 @@ void control_count(struct fleet_controller *controller, struct tracked_placement
 							    controller->now_ms);
 	}
 	count_skipped(placement);
+	control_count_recovery(controller, placement);
 }

@@ -115,6 +115,8 @@ static const char *find_phase(const struct tracked_placement *placement, char *m
 		return placement->obstacle;
 	if (strcmp(placement->live, placement->rollout.current) != 0)
 		return "Collecting";
+	if (control_awaits_recovery(placement, message))
+		return "NeedsRecovery";
 	control_stage_message(placement, message);
 	if (placement->verdict.is_complete)
 		return "Complete";

@@ -189,7 +189,7 @@ bool control_save_rollout(struct fleet_controller *controller, struct tracked_pl
 		control_doubt(controller, placement);
 	if (commit.result != FLEET_COMMITTED)
 		return false;
-	if (strcmp(placement->rollout.current, rollout->current) != 0)
+	if (rollout_concerns_sites(&placement->rollout, rollout))
 		control_queue_sites_of(controller, placement, false);
 	placement->rollout = *rollout;
 	placement->rollout_revision = commit.revision;

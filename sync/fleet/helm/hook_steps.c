@@ -135,3 +135,21 @@ struct fleet_revision hook_steps_replay(struct workspace *work, const struct hoo
 	}
 	return revision_finish(revision);
 }
+
+struct fleet_revision hook_steps_on_base(struct workspace *work, const struct hook_step *step)
+{
+	struct fleet_revision revision =
+		revision_begin(work, step->logged->count + step->base->count);
+
+	for (size_t i = 0; i < step->logged->count; i++)
+		if (step->logged->objects[i].facts.is_hook)
+			revision_add(&revision, &step->logged->objects[i]);
+	for (size_t i = 0; i < step->base->count; i++) {
+		const struct revision_object *object = &step->base->objects[i];
+		const struct revision_object *logged = revision_find(step->logged, object->key);
+
+		if (!logged || !logged->facts.is_hook)
+			revision_add(&revision, object);
+	}
+	return revision_finish(revision);
+}

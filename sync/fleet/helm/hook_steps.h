@@ -28,6 +28,8 @@ struct fleet_revision hook_steps_install(struct workspace *work, const struct ho
 bool hook_steps_is_needed(const struct hook_step *step);
 /* The logged revision, and the site's objects that the target has again. */
 struct fleet_revision hook_steps_replay(struct workspace *work, const struct hook_step *step);
+/* The site's objects, and the hooks of the logged revision. */
+struct fleet_revision hook_steps_on_base(struct workspace *work, const struct hook_step *step);
 
 /* Whether the two revisions are equal apart from their hooks. */
 bool hook_steps_differ_only_in_hooks(const struct fleet_revision *a,

@@ -292,6 +292,11 @@ static struct merge_outcome take_over(const struct merge_sides *sides)
 {
 	const struct merge_request *request = sides->request;
 
+	/* The base has the Jobs that the site must not run again. */
+	if (request->is_recovery && key_starts_with(request->key, "jobs/"))
+		return recreate(sides);
+	if (request->is_recovery && !has_trait(sides, KIND_RUNS_ONCE))
+		return update_or_replace(sides, true);
 	if (key_starts_with(request->key, "namespaces/") ||
 	    columns_have_same_content(&sides->after, &sides->twin))
 		return update(sides, request->is_reset);

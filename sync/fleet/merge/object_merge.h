@@ -19,6 +19,7 @@ struct merge_request {
 	struct bytes definition; /* of a custom resource, as it is stored; may be empty */
 	bool is_reset;		 /* discard local changes */
 	bool replaces_existing;	 /* replace an object that the site already has */
+	bool is_recovery;	 /* likewise, but keep its data: a lost release has delivered it */
 	bool may_recreate;	 /* an approval covers the deletion of the object */
 	bool orphans;		 /* a deletion keeps the dependents */
 	struct bytes uid_seed;	 /* differs for each transaction and site */

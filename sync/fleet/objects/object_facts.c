@@ -2,6 +2,9 @@
 #include "sync/fleet/objects/object_facts.h"
 
 #include "shim/base/crc32c.h"
+#include "sync/fleet/edit/stored_path.h"
+#include "sync/fleet/objects/automatic_addresses.h"
+#include "sync/fleet/objects/member.h"
 #include "sync/fleet/objects/object_kind.h"
 #include "sync/fleet/plan/site_fields.h"
 
@@ -27,6 +30,23 @@ static void read_cause(struct bytes text, struct object_facts *facts)
 	facts->release = crc32c(0, bytes_of(text.data, strcspn((const char *)text.data, " ")));
 }
 
+static uint32_t content_of(struct workspace *work, struct bytes key,
+			   const struct stored_object *object, const struct object_facts *facts)
+{
+	const char *pod = key_starts_with(key, "jobs/") ? "spec.template.spec" : "spec";
+	struct bytes value = stored_replace_uid(work, object->value, object->object.uid,
+						stored_new_uid(work, key));
+	struct stored_object plain;
+
+	/* The name and the labels of a hook often differ in each run. */
+	if (facts->is_hook_run)
+		return crc32c(facts->source, stored_path_get(work, value, pod));
+	if (key_starts_with(key, SERVICE_KEYS))
+		value = automatic_addresses_hide(work, value);
+	stored_open(work, value, &plain);
+	return (uint32_t)member_hash(work, key, &plain);
+}
+
 static struct object_facts facts_of(struct workspace *work, struct bytes key,
 				    const struct stored_object *object)
 {
@@ -38,6 +58,7 @@ static struct object_facts facts_of(struct workspace *work, struct bytes key,
 		.install_events = (strcasestr(events, "pre-install") ? BEFORE_INSTALL : 0U) |
 				  (strcasestr(events, "post-install") ? AFTER_INSTALL : 0U),
 		.is_hook = events[0] != 0,
+		.is_pre_hook = strcasestr(events, "pre-") != NULL,
 		.has_site_fields = annotation(work, object, SITE_FIELDS_ANNOTATION)[0] != 0,
 	};
 
@@ -49,6 +70,7 @@ static struct object_facts facts_of(struct workspace *work, struct bytes key,
 	facts.shows_release = facts.release && !facts.is_hook &&
 			      !object_kind_has(key, KIND_NEVER_DELETED) &&
 			      !annotation(work, object, "helm.sh/resource-policy")[0];
+	facts.content = content_of(work, key, object, &facts);
 	return facts;
 }
 

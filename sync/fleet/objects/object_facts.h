@@ -15,12 +15,14 @@ enum hook_install_event { BEFORE_INSTALL = 1, AFTER_INSTALL = 2 };
 
 struct object_facts {
 	uint32_t identity; /* of the key and the UID at the fleet */
+	uint32_t content;  /* is the same if the object is created again from its manifest */
 	uint32_t release;  /* 0: the object belongs to no Helm release */
 	uint32_t source;   /* of a hook; it is the same each time that the hook runs */
 	enum hook_cause cause;
 	unsigned install_events;
 	bool is_hook;
 	bool is_hook_run; /* a Job or Pod that a Helm operation waits for */
+	bool is_pre_hook; /* it may run before Helm changes the other objects */
 	bool is_delete_hook;
 	bool shows_release; /* the object exists only while its release is installed */
 	bool has_site_fields;

@@ -5,8 +5,11 @@
 #include "sync/fleet/merge/object_update.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/objects/api_service.h"
+#include "sync/fleet/objects/automatic_addresses.h"
 #include "sync/fleet/objects/job_result.h"
 #include "sync/fleet/objects/object_kind.h"
+#include "sync/fleet/records/lineage.h"
+#include "sync/fleet/records/trail.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -159,6 +162,15 @@ static struct bytes base_of(struct workspace *work, const struct site_delivery *
 				  stored_new_uid(work, old.object.uid));
 }
 
+static void keep_addresses(struct workspace *work, struct merge_request *request)
+{
+	struct bytes old = request->is_recovery ? request->after : request->before;
+
+	request->after = automatic_addresses_keep(work, request->after, old, request->twin);
+	request->before =
+		automatic_addresses_keep(work, request->before, request->before, request->twin);
+}
+
 static struct merge_outcome decide(struct workspace *work, const struct site_delivery *delivery,
 				   const struct site_change *change)
 {
@@ -172,6 +184,7 @@ static struct merge_outcome decide(struct workspace *work, const struct site_del
 		.definition = change->definition,
 		.is_reset = delivery->receipt.request == REQUEST_RESET,
 		.replaces_existing = delivery->replaces_existing,
+		.is_recovery = delivery->receipt.recovering != 0,
 		.may_recreate = change->may_recreate,
 		.orphans = change->orphans,
 		.uid_seed = uid_seed(work, delivery),
@@ -189,6 +202,8 @@ static struct merge_outcome decide(struct workspace *work, const struct site_del
 	if (fleet_mistake(RECREATE_BY_UID) && change->old && change->new &&
 	    change->old->facts.identity != change->new->facts.identity)
 		request.twin = BYTES_LITERAL("");
+	if (key_starts_with(change->key, SERVICE_KEYS))
+		keep_addresses(work, &request);
 	return object_merge(work, &request);
 }
 
@@ -246,10 +261,11 @@ void site_plan_put_receipt(struct txn_draft *txn, const struct site_delivery *de
 		txn_draft_delete(txn, key);
 		return;
 	}
+	/* A restored hub may create a receipt that the site has.  With the same UID, sync merges the
+	 * two.  With another, the empty one would win. */
 	txn_draft_put(txn, key,
 		      receipt_write(work, receipt, delivery->stored_receipt.value,
-				    &(struct receipt_origin){delivery->placement,
-							     uid_seed(work, delivery),
+				    &(struct receipt_origin){delivery->placement, key,
 							     delivery->now_ms}));
 }
 
@@ -379,14 +395,48 @@ static void record_progress(const struct site_delivery *delivery, size_t done,
 	TEXT_SET(receipt->revision, delivery->revision);
 	receipt->applying[0] = 0;
 	receipt->request = REQUEST_NONE;
+	if (!receipt->toward)
+		receipt->recovering = 0;
 	if (!delivery->revision[0])
 		*receipt = (struct receipt){0};
+}
+
+static bool starts_job(const struct site_change *change)
+{
+	return change->after.size && !change->is_foreign &&
+	       object_kind_has(change->key, KIND_RUNS_ONCE) &&
+	       (!change->old || change->old->facts.identity != change->new->facts.identity);
+}
+
+/* Returns the stored receipt, whose trail then has the changes up to `done`. */
+static struct bytes extend_trail(struct workspace *work, const struct site_delivery *delivery,
+				 size_t done, const struct receipt *receipt)
+{
+	const struct receipt *old = &delivery->receipt;
+	struct trail trail = trail_read(work, delivery->stored_receipt.value, old);
+	int64_t sequence = lineage_reach_of(receipt);
+
+	trail_add_content(&trail, delivery->target->content, sequence, delivery->was_healthy);
+	for (size_t i = old->applying[0] ? (size_t)old->progress : 0; i < done; i++) {
+		const struct site_change *change = &delivery->changes.list[i];
+
+		if (change->old && change->old->facts.identity == delivery->failed_job &&
+		    (!change->after.size || starts_job(change)))
+			trail_remove(&trail, change->old->facts.content);
+		if (starts_job(change))
+			trail_add(&trail,
+				  (struct trail_step){change->new->facts.is_hook_run ? TRAIL_HOOK
+										     : TRAIL_JOB,
+						      change->new->facts.content, sequence});
+	}
+	return trail_write(work, &trail, delivery->stored_receipt.value, receipt);
 }
 
 void site_plan_make(struct workspace *work, const struct site_delivery *delivery,
 		    struct site_plan *ret_plan)
 {
 	struct receipt *receipt = &ret_plan->receipt;
+	struct site_delivery extended = *delivery;
 	size_t from = 0;
 
 	*ret_plan = (struct site_plan){
@@ -408,5 +458,6 @@ void site_plan_make(struct workspace *work, const struct site_delivery *delivery
 	fleet_assert(!strcmp(receipt->revision, receipt->applying[0] ? delivery->receipt.revision
 								     : delivery->revision));
 	assert(!receipt_is_asked(receipt)); /* The next delivery needs a new answer. */
-	site_plan_put_receipt(&ret_plan->txn, delivery, receipt);
+	extended.stored_receipt.value = extend_trail(work, delivery, from, receipt);
+	site_plan_put_receipt(&ret_plan->txn, &extended, receipt);
 }

@@ -53,6 +53,8 @@ struct site_delivery {
 	struct site_values values;
 	bool replaces_existing;
 	bool separates_revisions; /* the site gives each object its own resource version */
+	bool was_healthy;	  /* with the base */
+	uint32_t failed_job;	  /* the identity of one in the base, or 0 */
 	struct receipt receipt;
 	struct kv stored_receipt;
 	struct site_changes changes;

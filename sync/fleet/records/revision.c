@@ -2,6 +2,7 @@
 #include "sync/fleet/records/revision.h"
 
 #include "api/reader.h"
+#include "sync/fleet/objects/automatic_addresses.h"
 #include "sync/fleet/plan/site_fields.h"
 
 #include <assert.h>
@@ -126,6 +127,7 @@ struct fleet_revision *revision_decode(struct bytes encoded)
 			return NULL;
 		}
 		revision->objects[revision->count++] = object;
+		revision->content += object.facts.is_hook ? 0 : object.facts.content;
 	}
 	assert(revision->count == count);
 	qsort(revision->objects, count, sizeof(object), by_key);
@@ -191,8 +193,13 @@ bool revision_has_release(const struct fleet_revision *revision, uint32_t releas
 struct bytes revision_as_delivered(struct workspace *work, const struct revision_object *object,
 				   struct bytes twin)
 {
-	return object->facts.has_site_fields ? site_fields_as_delivered(work, object->value, twin)
-					     : object->value;
+	struct bytes value = object->facts.has_site_fields
+				     ? site_fields_as_delivered(work, object->value, twin)
+				     : object->value;
+
+	return key_starts_with(object->key, SERVICE_KEYS)
+		       ? automatic_addresses_keep(work, value, value, twin)
+		       : value;
 }
 
 struct bytes revision_definition_of(struct workspace *work, const struct fleet_revision *revision,

@@ -24,6 +24,7 @@ struct fleet_revision {
 	char name[REVISION_NAME_BYTES];
 	struct revision_object *objects; /* in the order of their keys */
 	size_t count;
+	uint32_t content; /* the sum of `facts.content` of the objects that are not hooks */
 };
 
 extern const struct fleet_revision revision_empty;
@@ -48,7 +49,7 @@ const struct revision_object *revision_find_identity(const struct fleet_revision
 /* Whether the revision has an object with the same key and UID. */
 bool revision_has_same(const struct fleet_revision *revision, const struct revision_object *object);
 bool revision_has_release(const struct fleet_revision *revision, uint32_t release);
-/* The object's value with the site's values that the twin has. */
+/* The object's value with the site's values and automatic addresses that the twin has. */
 struct bytes revision_as_delivered(struct workspace *work, const struct revision_object *object,
 				   struct bytes twin);
 /* The CustomResourceDefinition of the object, or empty bytes if the revision has none. */

@@ -54,6 +54,7 @@ void rollout_read(struct bytes value, struct rollout *ret_rollout)
 		read_stage(json_array_get(stages, i), &rollout.stages[rollout.stage_count++]);
 	rollout.round = read_counter(json, "round");
 	hook_log_read(json, &rollout.hooks);
+	lineage_read(json, rollout.sequence, &rollout.lineage);
 	json_decref(json);
 	*ret_rollout = rollout;
 }
@@ -97,6 +98,7 @@ struct bytes rollout_write(struct workspace *work, const struct rollout *rollout
 	failed |= add_number(json, "uninstalling", rollout->uninstalling);
 	failed |= add_number(json, "round", rollout->round);
 	failed |= !hook_log_write(&rollout->hooks, json);
+	failed |= !lineage_write(&rollout->lineage, json);
 	value = stored_json_print(work, failed ? NULL : json);
 	json_decref(json);
 	return value;
@@ -121,6 +123,12 @@ void rollout_release(struct rollout *rollout, const char *revision)
 	}
 }
 
+bool rollout_concerns_sites(const struct rollout *old, const struct rollout *new)
+{
+	return strcmp(old->current, new->current) != 0 || old->sequence != new->sequence ||
+	       old->lineage.decision.time_ms != new->lineage.decision.time_ms;
+}
+
 bool rollout_refers_to(const struct rollout *rollout, const char *revision)
 {
 	bool refers = !strcmp(rollout->current, revision) || !strcmp(rollout->pending, revision);
@@ -131,12 +139,12 @@ bool rollout_refers_to(const struct rollout *rollout, const char *revision)
 		refers |= !strcmp(rollout->stages[i].passed, revision);
 	for (size_t i = 0; i < rollout->hooks.count; i++)
 		refers |= !strcmp(rollout->hooks.runs[i].revision, revision);
-	return refers;
+	return refers || !strcmp(rollout->lineage.decision.revision, revision);
 }
 
 /* --- the decision ----------------------------------------------------------------------------- */
 
-int64_t rollout_sites_needed(const struct placement_stage *stage, const struct stage_counts *counts)
+static int64_t min_ready_of(const struct placement_stage *stage, const struct stage_counts *counts)
 {
 	const struct site_share *share = &stage->min_ready;
 	int64_t sites = counts->selected - counts->skipped;
@@ -157,7 +165,7 @@ int64_t rollout_failures(const struct stage_counts *counts)
 	const int64_t *states = counts->states;
 
 	return states[DELIVERY_FAILED] + states[DELIVERY_BLOCKED] - counts->bad_values -
-	       counts->incompatible +
+	       counts->incompatible - counts->blocked_ahead +
 	       (fleet_mistake(FORGET_REJECTED) ? 0 : states[DELIVERY_ROLLED_BACK]);
 }
 
@@ -166,6 +174,13 @@ bool rollout_is_in_doubt(const struct placement_stage *stage, const struct stage
 {
 	return counts->recovering && rollout_failures(counts) + counts->recovering >
 					     rollout_failures_allowed(stage, counts);
+}
+
+int64_t rollout_sites_needed(const struct placement_stage *stage, const struct stage_counts *counts)
+{
+	int64_t needed = min_ready_of(stage, counts);
+
+	return needed > counts->ahead ? needed - counts->ahead : needed && !counts->needs_no_proof;
 }
 
 int64_t rollout_failures_allowed(const struct placement_stage *stage,

@@ -7,6 +7,7 @@
 #define SYNC_FLEET_RECORDS_ROLLOUT_H
 
 #include "sync/fleet/helm/hook_log.h"
+#include "sync/fleet/records/lineage.h"
 #include "sync/fleet/records/placement.h"
 #include "sync/fleet/records/receipt.h"
 
@@ -35,6 +36,7 @@ struct rollout {
 	struct rollout_stage stages[PLACEMENT_STAGES_MAX];
 	size_t stage_count;
 	struct hook_log hooks;
+	struct lineage lineage;
 };
 
 /* An empty or damaged value gives an empty record. */
@@ -47,6 +49,8 @@ void rollout_release(struct rollout *rollout, const char *revision);
 void rollout_begin_round(const struct placement *placement, struct rollout *rollout,
 			 unsigned stages);
 bool rollout_has_passed(const struct rollout *rollout, size_t stage);
+/* Whether the sites must be read again when one record follows the other. */
+bool rollout_concerns_sites(const struct rollout *old, const struct rollout *new);
 bool rollout_refers_to(const struct rollout *rollout, const char *revision);
 
 /* --- the decision ----------------------------------------------------------------------------- */
@@ -61,6 +65,10 @@ struct stage_counts {
 	int64_t recovering;   /* progressing sites that have been ready with the revision */
 	int64_t unsettled;    /* ready sites that have not been so for long since a relapse */
 	int64_t skipped;      /* disconnected sites that minReady leaves out */
+
+	/* Sites that are ahead of a restored hub neither halt the stage nor hold it up. */
+	int64_t ahead, blocked_ahead;
+	bool needs_no_proof; /* They may pass it without a ready site. */
 };
 
 enum stage_phase {

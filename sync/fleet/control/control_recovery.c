@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/fleet/control/control_recovery.h"
+
+#include "sync/fleet/control/control_rebase.h"
+
+#define WITNESSES 2 /* One site with a damaged receipt must not stop the others. */
+#define WAY_ON \
+	"The hub may have been restored from a backup. Repeat the changes that it has lost, and " \
+	"then run: kedge fleet recover"
+
+bool control_lacks_revision(struct fleet_controller *controller, const struct site_slot *slot)
+{
+	return !control_revision(controller, slot->placement, slot->receipt.revision) ||
+	       !control_revision(controller, slot->placement, slot->receipt.applying);
+}
+
+void control_examine_recovery(struct fleet_controller *controller, struct site_slot *slot,
+			      struct bytes stored_receipt)
+{
+	const struct rollout *rollout = &slot->placement->rollout;
+	const struct recovery_decision *decision = &rollout->lineage.decision;
+	struct slot_recovery *recovery = &slot->recovery;
+	struct workspace work;
+	struct rebase rebase;
+
+	if (slot->stage == PLACEMENT_NO_STAGE)
+		return;
+	recovery->is_ahead = lineage_is_ahead(&rollout->lineage, &slot->receipt);
+	/* An intermediate revision can be lost without its release. */
+	if (!recovery->is_ahead && (slot->receipt.delivered_ms >= decision->time_ms ||
+				    !control_lacks_revision(controller, slot)))
+		return;
+	workspace_init(&work);
+	rebase = control_begin_rebase(&work, slot, stored_receipt);
+	recovery->can_rebase = control_find_rebase(controller, slot, decision, &rebase);
+	if (recovery->is_ahead && !recovery->can_rebase) {
+		recovery->has_proven = lineage_reach_of(&slot->receipt) < rollout->sequence &&
+				       control_has_proven(controller, slot, &rebase);
+		control_block(
+			slot,
+			"The site has a release that the hub does not know, and keeps it. " WAY_ON);
+	}
+	workspace_fini(&work);
+}
+
+bool control_needs_recovery(const struct site_slot *slot)
+{
+	return slot->recovery.is_ahead || slot->recovery.can_rebase;
+}
+
+/* Whether the current release had a successor, which may have withdrawn it. */
+static bool is_superseded(const struct tracked_placement *placement)
+{
+	return placement->sites_past_current >= WITNESSES;
+}
+
+bool control_recovery_withholds(const struct site_slot *slot, struct rollout_target target)
+{
+	const struct receipt *receipt = &slot->receipt;
+
+	if (is_superseded(slot->placement))
+		return true;
+	/* The base lacks objects that the site has, so it is no target either. */
+	return receipt->recovering &&
+	       (target.sequence < receipt->recovering ||
+		(!strcmp(target.revision, receipt->revision) &&
+		 strcmp(target.revision, slot->placement->rollout.current) != 0));
+}
+
+void control_count_recovery(const struct fleet_controller *controller,
+			    struct tracked_placement *placement)
+{
+	struct stage_counts *stages = placement->situation.counts;
+	bool has_later_sites = false;
+
+	placement->sites_ahead = placement->sites_past_current = 0;
+	for (size_t i = 0; i < placement->slot_count; i++) {
+		const struct site_slot *slot = placement->slots[i];
+		int64_t reach;
+		bool is_plausible;
+
+		if (!slot->recovery.is_ahead || slot->recovery.can_rebase)
+			continue;
+		reach = lineage_reach_of(&slot->receipt);
+		is_plausible = reach <= controller->now_ms;
+		placement->sites_ahead += is_plausible;
+		placement->sites_past_current +=
+			is_plausible && reach > placement->rollout.sequence;
+		stages[slot->stage].ahead++;
+		stages[slot->stage].blocked_ahead += slot->state == DELIVERY_BLOCKED;
+		stages[slot->stage].needs_no_proof |= slot->recovery.has_proven;
+	}
+	for (size_t i = placement->spec.stage_count; i--;) {
+		stages[i].needs_no_proof |= !has_later_sites && !placement->sites_past_current;
+		has_later_sites |= stages[i].selected > stages[i].ahead;
+	}
+}
+
+bool control_awaits_recovery(const struct tracked_placement *placement,
+			     char ret_message[FLEET_MESSAGE_BYTES])
+{
+	enum stage_phase phase = placement->verdict.phases[placement->verdict.stage];
+	long long ahead = 0, ready = 0;
+
+	for (size_t i = 0; i < placement->spec.stage_count; i++) {
+		ahead += placement->situation.counts[i].ahead;
+		ready += placement->situation.counts[i].ready;
+	}
+	if (!ahead || (ready && !placement->sites_ahead) ||
+	    (!is_superseded(placement) && phase != STAGE_PASSED && phase != STAGE_NEEDS_SITES))
+		return false;
+	message_set(ret_message, "%lld %s a release that the hub does not know. " WAY_ON, ahead,
+		    ahead == 1 ? "site has" : "sites have");
+	return true;
+}

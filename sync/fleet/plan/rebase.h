@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* rebase.h - describes a site that has a lost release in terms of a release that the hub knows.
+ *
+ * The result is a base for the next delivery, and a position in the hook log.  With those in its
+ * receipt, the site is an ordinary one again.
+ * Ownership: results are in the workspace, and point into the inputs.  Pure. */
+#ifndef SYNC_FLEET_PLAN_REBASE_H
+#define SYNC_FLEET_PLAN_REBASE_H
+
+#include "sync/fleet/helm/hook_log.h"
+#include "sync/fleet/records/trail.h"
+#include "sync/fleet/store.h"
+
+/* A hook that the hub has released since the last release that it shares with the site. */
+struct rebase_run {
+	const struct revision_object *hook;
+	int64_t sequence;
+	uint32_t content; /* of the revision in which it ran */
+	bool is_due;	  /* The site has yet to run it.  Otherwise the site is past it. */
+};
+
+struct rebase {
+	struct workspace *work;
+	const struct receipt *receipt;
+	struct trail trail;
+	int64_t shared; /* the last release that the site shares with the hub */
+	bool skips_hooks;
+
+	const struct fleet_revision *onto;
+	int64_t sequence;	 /* of `onto` */
+	struct rebase_run *runs; /* up to that release, the oldest first */
+	size_t run_count, run_capacity;
+	const struct kv *twins; /* one for each object of `onto` */
+	/* The site's revision if the hub knows it, or else that of the shared release. */
+	const struct fleet_revision *former;
+};
+
+/* Whether the site's last delivery had the objects of the revision, apart from hooks. */
+bool rebase_has_content(const struct rebase *rebase, const struct fleet_revision *revision);
+/* Whether the runs include the hook that the site has started since it got that content. */
+bool rebase_repeats_last_hook(const struct rebase *rebase);
+
+/* These need the twins.  The first sets `is_due`, which the others use. */
+void rebase_match_runs(struct rebase *rebase);
+/* What the site has.  The objects are not sorted, so the result is fit for revision_encode(). */
+struct fleet_revision rebase_base(const struct rebase *rebase);
+/* The Jobs of the base whose success the hub has yet to see. */
+struct job_list rebase_awaited(const struct rebase *rebase, const struct fleet_revision *base);
+
+#endif

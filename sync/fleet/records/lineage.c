@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/fleet/records/lineage.h"
+
+#include "sync/fleet/mistakes.h"
+
+#define ORIGIN 1 /* precedes the first release; a receipt with the sequence 0 is a new site's */
+
+void lineage_read(const json_t *record, int64_t sequence, struct lineage *ret_lineage)
+{
+	const json_t *releases = json_object_get(record, "releases");
+	struct recovery_decision *decision = &ret_lineage->decision;
+
+	/* Release 0.5.0 keeps no list, so all that precedes its last release counts as known. */
+	*ret_lineage = (struct lineage){.releases = {sequence}};
+	/* A record with a damaged sequence cannot tell which releases it has made. */
+	if (sequence <= 0 && object_json_text(record, "current")[0])
+		ret_lineage->releases[0] = INT64_MAX;
+	for (size_t i = 1; i < LINEAGE_MAX; i++) {
+		int64_t earlier = json_integer_value(json_array_get(releases, i - 1));
+
+		if (earlier <= 0 || earlier >= ret_lineage->releases[i - 1])
+			break;
+		ret_lineage->releases[i] = earlier;
+	}
+	decision->time_ms = object_json_integer(record, "recovery.timeMs");
+	decision->sequence = object_json_integer(record, "recovery.sequence");
+	decision->skips_hooks = json_is_true(object_json_at(record, "recovery.skipHooks"));
+	TEXT_SET(decision->revision, object_json_text(record, "recovery.revision"));
+}
+
+bool lineage_write(const struct lineage *lineage, json_t *record)
+{
+	const struct recovery_decision *decision = &lineage->decision;
+	json_t *releases = lineage->releases[1] ? json_array() : NULL;
+	int failed = 0;
+
+	for (size_t i = 1; i < LINEAGE_MAX && lineage->releases[i]; i++)
+		failed |= json_array_append_new(releases, json_integer(lineage->releases[i]));
+	if (releases)
+		failed |= json_object_set_new(record, "releases", releases);
+	if (decision->time_ms)
+		failed |= json_object_set_new(record, "recovery",
+					      json_pack("{sI ss sI sb}", "timeMs",
+							(json_int_t)decision->time_ms, "revision",
+							decision->revision, "sequence",
+							(json_int_t)decision->sequence, "skipHooks",
+							decision->skips_hooks));
+	return !failed;
+}
+
+void lineage_add(struct lineage *lineage, int64_t sequence)
+{
+	int64_t *releases = lineage->releases;
+
+	if (!releases[0])
+		releases[0] = ORIGIN;
+	if (releases[0] < sequence)
+		memmove(releases + 1, releases, (LINEAGE_MAX - 1) * sizeof(*releases));
+	releases[0] = sequence;
+}
+
+int64_t lineage_known_at(const struct lineage *lineage, int64_t sequence)
+{
+	for (size_t i = 0; i < LINEAGE_MAX && lineage->releases[i]; i++)
+		if (lineage->releases[i] <= sequence)
+			return lineage->releases[i];
+	return lineage->releases[0] && sequence > ORIGIN ? sequence : ORIGIN;
+}
+
+int64_t lineage_reach_of(const struct receipt *receipt)
+{
+	const int64_t others[] = {receipt->hook_sequence, receipt->toward, receipt->recovering};
+	int64_t reach = receipt->sequence;
+
+	for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
+		reach = others[i] > reach ? others[i] : reach;
+	return reach;
+}
+
+bool lineage_is_ahead(const struct lineage *lineage, const struct receipt *receipt)
+{
+	int64_t reach = lineage_reach_of(receipt);
+
+	if (fleet_mistake(NO_LINEAGE) || (!receipt->revision[0] && !receipt->applying[0]))
+		return false;
+	return reach > lineage_known_at(lineage, fleet_mistake(NEWEST_ONLY) ? INT64_MAX : reach);
+}

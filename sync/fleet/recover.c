@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/fleet/recover.h"
+
+#include "sync/fleet/control/control_hooks.h"
+#include "sync/fleet/control/control_rebase.h"
+#include "sync/fleet/objects/object_kind.h"
+
+#define ATTEMPTS_MAX 5 /* against concurrent writes of the running controller */
+
+struct recovery {
+	struct fleet_controller *controller;
+	struct tracked_placement *placement;
+	struct recovery_decision decision;
+	json_t *groups; /* of sites with the same changes */
+	bool changes_objects;
+};
+
+static struct recovery_decision decision_for(const struct tracked_placement *placement,
+					     int64_t time_ms, unsigned flags)
+{
+	struct recovery_decision decision = {time_ms, .sequence = placement->rollout.sequence,
+					     .skips_hooks = flags & RECOVER_SKIPS_HOOKS};
+
+	TEXT_SET(decision.revision, placement->rollout.current);
+	return decision;
+}
+
+/* Reads the site again.  NULL: it no longer has a slot, or the read failed. */
+static struct site_slot *read_slot(struct fleet_controller *controller, struct workspace *work,
+				   const struct tracked_placement *placement,
+				   struct site_view *view)
+{
+	return control_read_sites(controller, work, view, 1, placement)
+		       ? control_find_slot(view->site, placement)
+		       : NULL;
+}
+
+/* --- what would change ------------------------------------------------------------------------ */
+
+static void add_change(json_t *changes, const char *action, struct bytes key)
+{
+	json_array_append_new(changes,
+			      json_pack("{ss ss%}", "action", action, "key", key.data, key.size));
+}
+
+static json_t *list_changes(struct recovery *recovery, const struct rebase *rebase)
+{
+	struct fleet_revision unsorted = rebase_base(rebase);
+	const struct fleet_revision *base = control_cache_revision(recovery->placement, &unsorted);
+	json_t *changes = json_array();
+
+	recovery->controller->has_failed |= !base || rebase->work->failed;
+	for (size_t i = 0; base && i < rebase->onto->count; i++) {
+		const struct revision_object *new = &rebase->onto->objects[i];
+		const struct revision_object *old = revision_find(base, new->key);
+
+		if (new->facts.is_hook || (old && old->hash == new->hash))
+			continue;
+		if (object_kind_has(new->key, KIND_RUNS_ONCE))
+			add_change(changes, "run", new->key);
+		else
+			add_change(changes, rebase->twins[i].mod_revision ? "update" : "create",
+				   new->key);
+	}
+	for (size_t i = 0; base && i < base->count; i++) {
+		const struct revision_object *old = &base->objects[i];
+
+		if (!old->facts.is_hook && !revision_find(rebase->onto, old->key) &&
+		    !object_kind_has(old->key, KIND_NEVER_DELETED))
+			add_change(changes, "delete", old->key);
+	}
+	recovery->changes_objects |= json_array_size(changes) > 0;
+	for (size_t i = 0; i < rebase->run_count; i++)
+		add_change(changes, rebase->runs[i].is_due ? "run" : "skip",
+			   rebase->runs[i].hook->key);
+	return changes;
+}
+
+static void insert_name(json_t *names, const char *name)
+{
+	size_t at = json_array_size(names);
+
+	while (at && strcmp(json_string_value(json_array_get(names, at - 1)), name) > 0)
+		at--;
+	json_array_insert_new(names, at, json_string(name));
+}
+
+/* Takes over the changes. */
+static void add_to_group(json_t *groups, const char *site, json_t *changes)
+{
+	size_t at = 0;
+
+	while (at < json_array_size(groups) &&
+	       !json_equal(json_object_get(json_array_get(groups, at), "changes"), changes))
+		at++;
+	if (at == json_array_size(groups))
+		json_array_append_new(groups, json_pack("{s[] sO}", "sites", "changes", changes));
+	insert_name(json_object_get(json_array_get(groups, at), "sites"), site);
+	json_decref(changes);
+}
+
+static void preview_site(struct recovery *recovery, struct tracked_site *site)
+{
+	struct site_view view = {.site = site};
+	const struct site_slot *slot;
+	struct workspace work;
+
+	workspace_init(&work);
+	slot = read_slot(recovery->controller, &work, recovery->placement, &view);
+	if (slot) {
+		struct rebase rebase = control_begin_rebase(
+			&work, slot, control_receipt_in(&view, recovery->placement->name).value);
+
+		if (control_find_rebase(recovery->controller, slot, &recovery->decision, &rebase))
+			add_to_group(recovery->groups, site->name, list_changes(recovery, &rebase));
+	}
+	workspace_fini(&work);
+}
+
+/* Why no decision can be made now, or "". */
+static const char *find_obstacle(const struct recovery *recovery)
+{
+	struct tracked_placement *placement = recovery->placement;
+
+	if (strcmp(placement->live, placement->rollout.current) != 0)
+		return "its objects have not been released yet";
+	/* Before its hook has passed, an upgrade consists of the old workloads. */
+	if (recovery->changes_objects && control_has_running_hook(recovery->controller, placement))
+		return "a Helm hook has not passed yet. Wait for Helm, or delete a hook that has "
+		       "failed";
+	return "";
+}
+
+static json_t *preview(struct fleet_controller *controller, struct tracked_placement *placement,
+		       unsigned flags)
+{
+	struct recovery recovery = {controller, placement,
+				    decision_for(placement, INT64_MAX, flags),
+				    .groups = json_array()};
+	json_t *away = json_array();
+
+	for (size_t i = placement->slot_count; i-- && !controller->has_failed;) {
+		const struct site_slot *slot = placement->slots[i];
+
+		if (slot->stage == PLACEMENT_NO_STAGE)
+			continue;
+		if (slot->recovery.is_ahead || control_lacks_revision(controller, slot))
+			preview_site(&recovery, slot->site);
+		else if (slot->site->is_disconnected)
+			insert_name(away, slot->site->name);
+	}
+	return json_pack("{ss ss ss so so}", "name", placement->name, "revision",
+			 placement->rollout.current, "obstacle", find_obstacle(&recovery), "groups",
+			 recovery.groups, "away", away);
+}
+
+/* --- the decision ----------------------------------------------------------------------------- */
+
+/* A decision that reached into the future would also cover the next restore.  A receipt from a hub
+ * with a wrong date is therefore moved to the time of the decision. */
+static bool redate(struct fleet_controller *controller, struct tracked_placement *placement,
+		   struct tracked_site *site)
+{
+	struct site_view view = {.site = site};
+	struct workspace work;
+	struct txn_draft draft = {.work = &work};
+	const struct site_slot *slot;
+	bool is_done = true;
+
+	workspace_init(&work);
+	slot = read_slot(controller, &work, placement, &view);
+	if (slot && slot->recovery.is_ahead) {
+		struct site_delivery delivery = control_delivery(controller, slot, &view);
+		struct receipt *receipt = &delivery.receipt;
+
+		receipt->sequence = controller->now_ms;
+		receipt->hook_sequence = receipt->toward = receipt->recovering = 0;
+		site_plan_put_receipt(&draft, &delivery, receipt);
+		control_fence(&draft, placement);
+		is_done = control_commit_one(controller, &draft) != 0;
+	}
+	workspace_fini(&work);
+	return is_done;
+}
+
+static bool decide(struct fleet_controller *controller, struct tracked_placement *placement,
+		   unsigned flags)
+{
+	struct rollout rollout = placement->rollout;
+	struct workspace work;
+	bool is_done;
+
+	rollout.lineage.decision = decision_for(placement, controller->now_ms, flags);
+	workspace_init(&work);
+	is_done = control_save_rollout(controller, placement, &rollout,
+				       &(struct txn_draft){.work = &work});
+	workspace_fini(&work);
+	for (size_t i = placement->slot_count; is_done && i--;)
+		if (lineage_reach_of(&placement->slots[i]->receipt) > controller->now_ms)
+			is_done = redate(controller, placement, placement->slots[i]->site);
+	return is_done;
+}
+
+static bool is_meant(const struct tracked_placement *placement, const char *name)
+{
+	return placement->spec.stage_count && placement->rollout.current[0] &&
+	       (!name || !strcmp(name, placement->name));
+}
+
+static json_t *preview_all(struct fleet_controller *controller, const char *name, unsigned flags,
+			   char *message)
+{
+	json_t *list = json_array();
+
+	fleet_controller_reload(controller);
+	do
+		control_catch_up(controller);
+	while (controller->queue_first && !controller->has_failed);
+	for (struct tracked_placement *one = controller->placements; one; one = one->next) {
+		json_t *report;
+
+		if (!is_meant(one, name))
+			continue;
+		control_survey(controller, one);
+		report = preview(controller, one, flags);
+		if ((flags & RECOVER_DECIDES) && object_json_text(report, "obstacle")[0])
+			message_set(message,
+				    "%s is not ready, because %s. See kedge fleet status %s",
+				    one->name, object_json_text(report, "obstacle"), one->name);
+		controller->has_failed |= json_array_append_new(list, report) != 0;
+	}
+	if (!json_array_size(list) && !controller->has_failed)
+		message_set(message,
+			    "there is no %sPlacement with a release. Apply the Placement and its "
+			    "objects first",
+			    name ? "such " : "");
+	if (!message[0] && !controller->has_failed)
+		return list;
+	json_decref(list);
+	return NULL;
+}
+
+json_t *fleet_recover(struct fleet_controller *controller, const char *name, unsigned flags,
+		      char ret_message[FLEET_MESSAGE_BYTES])
+{
+	bool decides = flags & RECOVER_DECIDES;
+
+	ret_message[0] = 0;
+	for (int i = 0; i < ATTEMPTS_MAX; i++) {
+		json_t *list = preview_all(controller, name, flags, ret_message);
+		bool is_done = true;
+
+		if (!list)
+			return NULL;
+		for (struct tracked_placement *one = controller->placements; one; one = one->next)
+			if (decides && is_meant(one, name))
+				is_done &= decide(controller, one, flags);
+		if (is_done)
+			return json_pack("{sb so}", "decided", decides, "placements", list);
+		json_decref(list);
+	}
+	message_set(ret_message, "the store did not accept the write. Try again");
+	return NULL;
+}
