@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_removals.c - deletions and recreations at connected and returning sites. */
-#include "tests/unit/fleet/shop.h"
+#include "tests/unit/fleet/hub_backup.h"
 
 #define CLAIM "persistentvolumeclaims/shop/data"
 #define DB "statefulsets/shop/db"
@@ -169,21 +169,22 @@ static void a_claim_is_expanded_in_place_or_blocks_its_site(void **state)
 
 static void an_approval_after_a_restore_of_the_hub_covers_all_sites(void **state)
 {
-	struct bytes backup;
+	struct bytes record;
 
 	(void)state;
 	begin_with_database();
-	backup = hub_get(FLEET_ROLLOUTS "shop");
+	record = hub_get(FLEET_ROLLOUTS "shop");
 	put_setting(FLEET_OBJECTS, "a", "2");
 	settle();
 	put_setting(FLEET_OBJECTS, "a", "1");
 	settle();
-	hub_put(FLEET_ROLLOUTS "shop", backup);
+	hub_put(FLEET_ROLLOUTS "shop", record);
 	hub_restart_controller();
 	put_database(new_uid(), "", "b", 1);
 	settle();
 	assert_true(approve());
 	settle();
+	recover(RECOVER_DECIDES);
 	assert_string_equal(database_at(OSLO, "spec.serviceName"), "b");
 }
 

@@ -1,0 +1,391 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_recovery.c - a restored hub moves no site backwards, and repeats no hook. */
+#include "tests/unit/fleet/hub_backup.h"
+#include "tests/unit/fleet/wire_objects.h"
+
+#define WEB "services/specs/shop/web"
+#define RECEIPT BERLIN RECEIPT_KEYS "shop"
+
+static const char *const names[SITES] = {"berlin", "oslo", "rome"};
+
+#define assert_held(site, version) do { assert_string_equal(app_at(site), version); assert_string_equal(runs[site], ""); assert_contains(site_summary(names[site]), "Blocked: The site has a release"); } while (0)
+
+#define assert_ready(site, version, jobs) do { assert_contains(site_summary(names[site]), "Ready"); assert_string_equal(app_at(site), version); assert_string_equal(runs[site], jobs); } while (0)
+
+static void begin_with_backup(void)
+{
+	begin_with_helm();
+	install(1);
+	runs[AT_BERLIN] = runs[AT_OSLO] = "";
+	back_up();
+}
+
+static void set_app(int version)
+{
+	put_app(version);
+	pass(SETTLE_S);
+}
+
+static int64_t written_at(const char *key)
+{
+	return hub_find(bytes_of_string(key)).mod_revision;
+}
+
+/* Stops before the controller has seen the answer. */
+static void step_until_answered(void)
+{
+	for (int64_t written = written_at(RECEIPT); written == written_at(RECEIPT);)
+		pass(1);
+	hub_answer(hub_find(BYTES_LITERAL(RECEIPT)));
+}
+
+static void annotate_receipt(const char *name, const char *value)
+{
+	struct stored_object object;
+	struct stored_edit edit;
+
+	stored_open(&work, hub_get(RECEIPT), &object);
+	edit = stored_edit_copy(&work, &object);
+	stored_edit_annotate(&edit, name, bytes_of_string(value));
+	hub_put(RECEIPT, stored_edit_finish(&edit));
+}
+
+static void put_service(const char *ip, int node_port, const char *affinity)
+{
+	struct bytes port = MESSAGE(1, STRING(2, "TCP"), workspace_number(&work, 3, 80),
+				    workspace_number(&work, 5, node_port));
+
+	hub_put(FLEET_OBJECTS WEB,
+		wire_object("v1", "Service", "{\"f:spec\":{}}",
+			    MESSAGE(2, port, STRING(3, ip), STRING(7, affinity), STRING(18, ip))));
+	pass(SETTLE_S);
+}
+
+static void a_withdrawn_release_does_not_return(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	set_app(2);
+	back_up();
+	set_app(1);
+	restore();
+	assert_string_equal(status("phase"), "NeedsRecovery");
+	assert_held(AT_BERLIN, "1");
+	assert_false(request("berlin", REQUEST_RESET));
+	assert_contains(recover(0),
+			"{'sites':['berlin','oslo'],'changes':[{'action':'update','key':'" APP
+			"'}]}");
+	assert_held(AT_BERLIN, "1");
+	recover(RECOVER_DECIDES);
+	assert_ready(AT_BERLIN, "2", "");
+}
+
+static void a_site_that_missed_a_withdrawn_release_does_not_get_it(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	add_rome();
+	connect_berlin(false);
+	set_app(2);
+	back_up();
+	set_app(1);
+	restore();
+	reconnect();
+	assert_string_equal(app_at(AT_BERLIN), "1");
+	set_app(1);
+	assert_string_equal(status("phase"), "Complete");
+}
+
+static void a_new_release_does_not_hide_that_a_site_is_ahead(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	set_app(2);
+	back_up();
+	set_app(1);
+	restore_without_berlin();
+	set_app(3);
+	return_berlin();
+	assert_held(AT_BERLIN, "1");
+}
+
+static void repeated_upgrades_reach_only_the_sites_that_lack_them(void **state)
+{
+	int64_t written;
+
+	(void)state;
+	begin_with_backup();
+	upgrade(2);
+	connect_berlin(false);
+	upgrade(3);
+	restore();
+	reconnect();
+	written = written_at(OSLO APP);
+	upgrade(2);
+	assert_held(AT_OSLO, "3");
+	upgrade(3);
+	assert_ready(AT_OSLO, "3", "");
+	assert_int_equal(written_at(OSLO APP), written);
+	assert_ready(AT_BERLIN, "3", "migrate3(2) patch3(3) ");
+	upgrade(3);
+	assert_ready(AT_OSLO, "3", "migrate3(3) patch3(3) ");
+}
+
+static void a_site_in_the_middle_of_an_upgrade_finishes_it(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	finish_hook(put_hook("migrate", 2, "pre-upgrade", "upgrade"));
+	restore();
+	upgrade(2);
+	assert_ready(AT_BERLIN, "2", "patch2(2) ");
+}
+
+static void a_hook_that_failed_before_the_restore_is_still_failed(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	failing = BERLIN;
+	put_hook("migrate", 2, "pre-upgrade", "upgrade");
+	pass(SETTLE_S);
+	restore();
+	put_hook("migrate", 2, "pre-upgrade", "upgrade");
+	pass(60);
+	assert_contains(site_summary("berlin"), "Failed");
+	assert_string_equal(runs[AT_BERLIN], "");
+}
+
+static void an_unfinished_lost_delivery_is_finished(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	put_app(2);
+	put_setting(FLEET_OBJECTS, "b", "2");
+	put_setting(FLEET_OBJECTS, "c", "2");
+	step_until_answered();
+	while (strcmp(app_at(AT_BERLIN), "2") != 0)
+		hub_step();
+	restore();
+	assert_string_equal(field_of(hub_get(BERLIN "configmaps/shop/c"), "data.v"), "1");
+	assert_held(AT_BERLIN, "2");
+	put_setting(FLEET_OBJECTS, "b", "2");
+	put_setting(FLEET_OBJECTS, "c", "2");
+	set_app(2);
+	assert_ready(AT_BERLIN, "2", "");
+	assert_string_equal(field_of(hub_get(BERLIN "configmaps/shop/c"), "data.v"), "2");
+}
+
+static void an_answer_in_the_backup_starts_no_delivery(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	put_app(2);
+	step_until_answered();
+	hub.disconnected = BERLIN;
+	hub_restart_controller();
+	pass(SETTLE_S);
+	assert_string_equal(app_at(AT_BERLIN), "1");
+	assert_string_equal(app_at(AT_OSLO), "2");
+}
+
+static void a_late_site_runs_only_the_hooks_that_are_new(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	upgrade(2);
+	restore_without_berlin();
+	upgrade(2);
+	for (int version = 10; version < 10 + REVISION_HISTORY; version++)
+		set_app(version);
+	upgrade(3);
+	return_berlin();
+	assert_ready(AT_BERLIN, "3", "migrate3(19) patch3(3) ");
+}
+
+static void a_decision_covers_late_sites_but_not_the_next_restore(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	put_setting(FLEET_OBJECTS, "b", "random");
+	upgrade(2);
+	restore_without_berlin();
+	upgrade(2);
+	assert_held(AT_OSLO, "2");
+	assert_contains(recover(RECOVER_DECIDES), "'away':['berlin']");
+	assert_ready(AT_OSLO, "2", "");
+	return_berlin();
+	assert_ready(AT_BERLIN, "2", "");
+	assert_contains((const char *)report("berlin", fleet_report_replaced).data, "random");
+	back_up();
+	upgrade(3);
+	restore();
+	assert_held(AT_BERLIN, "3");
+}
+
+static void a_missed_hook_does_not_bring_the_workloads_of_the_backup(void **state)
+{
+	const char *hook;
+
+	(void)state;
+	begin_with_backup();
+	set_app(2);
+	restore();
+	hook = put_hook("migrate", 3, "pre-upgrade", "upgrade");
+	assert_contains(recover(RECOVER_DECIDES), "not been released");
+	finish_hook(hook);
+	set_app(3);
+	assert_contains(recover(RECOVER_DECIDES), "{'action':'run','key':'jobs/shop/migrate'}");
+	assert_ready(AT_BERLIN, "3", "migrate3(2) ");
+}
+
+static void a_decision_can_skip_hooks(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	set_app(2);
+	restore();
+	upgrade(3);
+	recover(RECOVER_DECIDES | RECOVER_SKIPS_HOOKS);
+	assert_ready(AT_BERLIN, "3", "");
+}
+
+static void a_closed_stage_does_not_deliver_what_it_passed_before(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	set_app(2);
+	restore();
+	finish_hook(put_hook("migrate", 3, "pre-upgrade", "upgrade"));
+	put_placement("shop", "'siteSelector':{},'stages':[{'name':'all','approval':'Manual'}]");
+	set_app(3);
+	recover(RECOVER_DECIDES);
+	assert_string_equal(app_at(AT_BERLIN), "2");
+	assert_true(approve());
+	pass(2 * SETTLE_S);
+	assert_ready(AT_BERLIN, "3", "migrate3(2) ");
+}
+
+static void a_canary_that_is_ahead_passes_only_what_it_has_been_through(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	put_site("oslo", "'labels':{'ring':'canary'}", "twin");
+	put_placement("shop", "'siteSelector':{},'stages':[{'name':'canary','siteSelector':{'"
+			      "matchLabels':{'ring':'canary'}}},{'name':'rest','minReady':0}]");
+	connect_berlin(false);
+	pass(SETTLE_S);
+	back_up();
+	upgrade(3);
+	upgrade(4);
+	restore();
+	reconnect();
+	upgrade(3);
+	assert_ready(AT_BERLIN, "3", "migrate3(1) patch3(3) ");
+	put_hook("migrate", 9, "pre-upgrade", "upgrade");
+	pass(2 * SETTLE_S);
+	assert_string_equal(status("phase"), "NeedsRecovery");
+	assert_contains(recover(RECOVER_DECIDES), "hook has not passed");
+	assert_string_equal(runs[AT_BERLIN], "migrate3(1) patch3(3) ");
+}
+
+static void a_lost_placement_is_installed_again_without_a_change(void **state)
+{
+	int64_t written;
+
+	(void)state;
+	begin_with_helm();
+	back_up();
+	install(1);
+	put_job("once", 1, "'a':'b'", ",'ttlSecondsAfterFinished':0");
+	pass(SETTLE_S);
+	restore();
+	hub_put(FLEET_ROLLOUTS "shop", NO_OBJECT);
+	written = written_at(BERLIN APP);
+	install(1);
+	put_job("once", 1, "'a':'b'", ",'ttlSecondsAfterFinished':0");
+	pass(SETTLE_S);
+	assert_ready(AT_BERLIN, "1", "");
+	assert_int_equal(written_at(BERLIN APP), written);
+	put_job("once", 1, "'a':'b'", ",'ttlSecondsAfterFinished':0");
+	pass(SETTLE_S);
+	assert_ready(AT_BERLIN, "1", "once1(1) ");
+}
+
+static void a_site_keeps_the_addresses_of_a_service(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	put_service("10.0.0.1", 30001, "None");
+	restore();
+	put_service("10.0.0.2", 30002, "None");
+	assert_ready(AT_BERLIN, "1", "");
+	put_service("10.0.0.2", 30002, "ClientIP");
+	assert_ready(AT_BERLIN, "1", "");
+	assert_string_equal(field_of(hub_get(BERLIN WEB), "spec.sessionAffinity"), "ClientIP");
+	assert_string_equal(field_of(hub_get(BERLIN WEB), "spec.clusterIP"), "10.0.0.1");
+	assert_contains(json_at(hub_get(BERLIN WEB), "spec.ports"), "30001");
+}
+
+static void a_restored_site_is_updated_again(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	set_app(2);
+	copy_keys(&backup, BERLIN);
+	pass(SETTLE_S);
+	assert_ready(AT_BERLIN, "2", "");
+}
+
+static void a_nonsense_receipt_stops_only_its_site(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	put_placement("shop", "'siteSelector':{}");
+	annotate_receipt("kedge.dev/sequence", "999999999999999");
+	set_app(2);
+	assert_string_equal(status("phase"), "Complete");
+	assert_held(AT_BERLIN, "1");
+	assert_ready(AT_OSLO, "2", "");
+	recover(RECOVER_DECIDES);
+	assert_ready(AT_BERLIN, "2", "");
+}
+
+static void a_trail_that_an_older_hub_did_not_extend_is_ignored(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	upgrade(2);
+	annotate_receipt("kedge.dev/revision", "abcdef0123");
+	restore();
+	upgrade(2);
+	assert_held(AT_BERLIN, "2");
+	recover(RECOVER_DECIDES);
+	assert_ready(AT_BERLIN, "2", "");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_withdrawn_release_does_not_return),
+		cmocka_unit_test(a_site_that_missed_a_withdrawn_release_does_not_get_it),
+		cmocka_unit_test(a_new_release_does_not_hide_that_a_site_is_ahead),
+		cmocka_unit_test(repeated_upgrades_reach_only_the_sites_that_lack_them),
+		cmocka_unit_test(a_site_in_the_middle_of_an_upgrade_finishes_it),
+		cmocka_unit_test(a_hook_that_failed_before_the_restore_is_still_failed),
+		cmocka_unit_test(an_unfinished_lost_delivery_is_finished),
+		cmocka_unit_test(an_answer_in_the_backup_starts_no_delivery),
+		cmocka_unit_test(a_late_site_runs_only_the_hooks_that_are_new),
+		cmocka_unit_test(a_decision_covers_late_sites_but_not_the_next_restore),
+		cmocka_unit_test(a_missed_hook_does_not_bring_the_workloads_of_the_backup),
+		cmocka_unit_test(a_decision_can_skip_hooks),
+		cmocka_unit_test(a_closed_stage_does_not_deliver_what_it_passed_before),
+		cmocka_unit_test(a_canary_that_is_ahead_passes_only_what_it_has_been_through),
+		cmocka_unit_test(a_lost_placement_is_installed_again_without_a_change),
+		cmocka_unit_test(a_site_keeps_the_addresses_of_a_service),
+		cmocka_unit_test(a_restored_site_is_updated_again),
+		cmocka_unit_test(a_nonsense_receipt_stops_only_its_site),
+		cmocka_unit_test(a_trail_that_an_older_hub_did_not_extend_is_ignored),
+	};
+
+	return cmocka_run_group_tests(tests, objects_setup, teardown);
+}
