@@ -174,7 +174,7 @@ static bool redate(struct fleet_controller *controller, struct tracked_placement
 		struct receipt *receipt = &delivery.receipt;
 
 		receipt->sequence = controller->now_ms;
-		receipt->hook_sequence = receipt->toward = receipt->recovering = 0;
+		receipt->hook_sequence = receipt->notes.finishing = receipt->recovering = 0;
 		site_plan_put_receipt(&draft, &delivery, receipt);
 		control_fence(&draft, placement);
 		is_done = control_commit_one(controller, &draft) != 0;

@@ -124,7 +124,6 @@ static bool divert(const struct hook_route *route, const struct fleet_revision *
 
 	if (route->work->failed || !(revision = control_cache_revision(route->placement, revision)))
 		return false;
-	route->receipt->toward = delivery->sequence;
 	delivery->is_intermediate = true;
 	delivery->target = revision;
 	delivery->revision = revision->name;
@@ -346,7 +345,6 @@ bool control_route_hooks(struct fleet_controller *controller, struct workspace *
 
 	assert(!delivery->receipt.applying[0]); /* A delivery that has begun keeps its target. */
 	route.message = ret_message;
-	route.receipt->toward = 0;
 	if (hook_log_is_awaited(route.log, route.receipt) && delivery->base->count)
 		return divert(&route, delivery->base); /* A reset runs the hook again. */
 	if (hook_log_is_ahead(route.log, route.receipt, delivery->sequence) &&

@@ -155,7 +155,10 @@ static bool is_healthy(struct fleet_controller *controller, const struct site_sl
 		json_t *json =
 			rebase->twins[i].mod_revision ? stored_json(rebase->twins[i].value) : NULL;
 
-		is_ready = !json || object_health_of(json).state == OBJECT_READY;
+		is_ready =
+			!json ||
+			control_judge(controller, slot->placement, slot->site->name, json).state ==
+				OBJECT_READY;
 		json_decref(json);
 	}
 	return is_ready;
@@ -204,7 +207,9 @@ static void move_receipt(const struct rebase *rebase, const struct lineage *line
 	receipt->recovering = is_whole ? 0 : rebase->sequence;
 	receipt->awaited = rebase_awaited(rebase, base);
 	receipt->applying[0] = 0;
-	receipt->progress = receipt->previous_sequence = receipt->toward = 0;
+	receipt->progress = receipt->previous_sequence = 0;
+	/* A lost release may have migrated data, so no earlier revision is good for a rollback. */
+	receipt->notes = (struct receipt_notes){0};
 	receipt->request = REQUEST_NONE;
 }
 

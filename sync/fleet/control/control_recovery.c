@@ -87,11 +87,11 @@ void control_count_recovery(const struct fleet_controller *controller,
 		placement->sites_past_current +=
 			is_plausible && reach > placement->rollout.sequence;
 		stages[slot->stage].ahead++;
-		stages[slot->stage].blocked_ahead += slot->state == DELIVERY_BLOCKED;
 		stages[slot->stage].needs_no_proof |= slot->recovery.has_proven;
 	}
 	for (size_t i = placement->spec.stage_count; i--;) {
 		stages[i].needs_no_proof |= !has_later_sites && !placement->sites_past_current;
+		stages[i].needs_no_proof |= placement->rollout.stages[i].skips_away;
 		has_later_sites |= stages[i].selected > stages[i].ahead;
 	}
 }
@@ -100,6 +100,7 @@ bool control_awaits_recovery(const struct tracked_placement *placement,
 			     char ret_message[FLEET_MESSAGE_BYTES])
 {
 	enum stage_phase phase = placement->verdict.phases[placement->verdict.stage];
+	char stage[FLEET_MESSAGE_BYTES] = "";
 	long long ahead = 0, ready = 0;
 
 	for (size_t i = 0; i < placement->spec.stage_count; i++) {
@@ -109,7 +110,12 @@ bool control_awaits_recovery(const struct tracked_placement *placement,
 	if (!ahead || (ready && !placement->sites_ahead) ||
 	    (!is_superseded(placement) && phase != STAGE_PASSED && phase != STAGE_NEEDS_SITES))
 		return false;
-	message_set(ret_message, "%lld %s a release that the hub does not know. " WAY_ON, ahead,
-		    ahead == 1 ? "site has" : "sites have");
+	if (phase == STAGE_NEEDS_SITES && !placement->sites_past_current)
+		message_set(stage,
+			    "Stage %s has too few ready sites, unless you run kedge fleet approve "
+			    "%s --skip-away. ",
+			    placement->spec.stages[placement->verdict.stage].name, placement->name);
+	message_set(ret_message, "%lld %s a release that the hub does not know. %s" WAY_ON, ahead,
+		    ahead == 1 ? "site has" : "sites have", stage);
 	return true;
 }

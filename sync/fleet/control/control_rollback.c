@@ -149,7 +149,8 @@ void control_judge_rollback(struct fleet_controller *controller, struct site_slo
 	if (rollback->seen_ms && now_ms > rollback->seen_ms)
 		rollback->watched_ms += now_ms - rollback->seen_ms;
 	rollback->seen_ms = is_watched(slot) ? now_ms : 0;
-	rollback->is_wanted = slot->placement->spec.rolls_back && has_failed_early(slot, now_ms);
+	rollback->is_wanted = slot->placement->spec.rolls_back && !control_needs_recovery(slot) &&
+			      has_failed_early(slot, now_ms);
 	if (rollback->is_wanted && !slot->receipt.applying[0] && !rollback->revision[0] &&
 	    !rollback->obstacle) {
 		workspace_init(&work);
@@ -171,7 +172,7 @@ bool control_note_good(const struct site_slot *slot, int64_t now_ms, struct rece
 	const struct receipt *receipt = &slot->receipt;
 
 	if (!strcmp(notes->good, receipt->revision) || !control_was_ready(slot) ||
-	    notes->finishing || control_is_rolled_back(slot) ||
+	    notes->finishing || receipt->recovering || control_is_rolled_back(slot) ||
 	    stability_is_unsettled(&slot->stability, control_soak_ms(slot), now_ms))
 		return false;
 	if (strcmp(receipt->revision, stage->passed) != 0 &&

@@ -111,7 +111,9 @@ static void set_label(struct site_slot *slot, const char *label)
 /* An invalid window is a mistake in the annotations of one Site, as a bad value is. */
 static void count_blocked(const struct site_slot *slot, struct stage_counts *counts)
 {
-	if (slot->has_bad_value || slot->site->window.verdict.state == WINDOW_INVALID)
+	if (slot->recovery.is_ahead)
+		counts->blocked_ahead++;
+	else if (slot->has_bad_value || slot->site->window.verdict.state == WINDOW_INVALID)
 		counts->bad_values++;
 	else if (slot->is_incompatible && slot->placement->spec.passes_incompatible)
 		counts->incompatible++;

@@ -395,7 +395,7 @@ static void record_progress(const struct site_delivery *delivery, size_t done,
 	TEXT_SET(receipt->revision, delivery->revision);
 	receipt->applying[0] = 0;
 	receipt->request = REQUEST_NONE;
-	if (!receipt->toward)
+	if (!receipt->notes.finishing)
 		receipt->recovering = 0;
 	if (!delivery->revision[0])
 		*receipt = (struct receipt){0};

@@ -69,7 +69,8 @@ int64_t lineage_known_at(const struct lineage *lineage, int64_t sequence)
 
 int64_t lineage_reach_of(const struct receipt *receipt)
 {
-	const int64_t others[] = {receipt->hook_sequence, receipt->toward, receipt->recovering};
+	const int64_t others[] = {receipt->hook_sequence, receipt->notes.finishing,
+				  receipt->recovering};
 	int64_t reach = receipt->sequence;
 
 	for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)

@@ -40,7 +40,6 @@ static const struct {
 	{"kedge.dev/revision", offsetof(struct receipt, revision), false},
 	{"kedge.dev/sequence", offsetof(struct receipt, sequence), true},
 	{"kedge.dev/hook-sequence", offsetof(struct receipt, hook_sequence), true},
-	{"kedge.dev/toward", offsetof(struct receipt, toward), true},
 	{"kedge.dev/recovering", offsetof(struct receipt, recovering), true},
 	{"kedge.dev/applying", offsetof(struct receipt, applying), false},
 	{"kedge.dev/progress", offsetof(struct receipt, progress), true},

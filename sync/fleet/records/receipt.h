@@ -69,7 +69,6 @@ struct receipt {
 	struct job_list awaited;    /* the identities of Jobs that have not been seen to succeed */
 	struct job_list installing; /* the sources of the install hooks that have yet to run */
 	int64_t hook_sequence;	    /* see hook_log_position() */
-	int64_t toward;		    /* the release to which an intermediate revision leads */
 	int64_t recovering; /* the release of which a rebased site has only a part (rebase.h) */
 	struct receipt_images images;
 	struct receipt_notes notes;

@@ -6,11 +6,6 @@
 /* The revision at which the trail ends, and then " KINDHASH@SEQUENCE" for each step. */
 #define TRAIL_ANNOTATION "kedge.dev/trail"
 
-static const char *latest_of(const struct receipt *receipt)
-{
-	return receipt->applying[0] ? receipt->applying : receipt->revision;
-}
-
 struct trail trail_read(struct workspace *work, struct bytes stored, const struct receipt *receipt)
 {
 	struct stored_object object;
@@ -20,7 +15,7 @@ struct trail trail_read(struct workspace *work, struct bytes stored, const struc
 	if (!stored.size || !stored_open(work, stored, &object))
 		return trail;
 	text = stored_entry(work, &object, "annotations", TRAIL_ANNOTATION);
-	if (!text.size || !slice_is(slice_cut(&text, ' '), latest_of(receipt)))
+	if (!text.size || !slice_is(slice_cut(&text, ' '), receipt_latest(receipt)))
 		return trail;
 	while (text.size && trail.count < TRAIL_MAX) {
 		const char *word = (const char *)WORKSPACE_JOIN(work, slice_cut(&text, ' ')).data;
@@ -39,7 +34,7 @@ struct trail trail_read(struct workspace *work, struct bytes stored, const struc
 struct bytes trail_write(struct workspace *work, const struct trail *trail, struct bytes stored,
 			 const struct receipt *receipt)
 {
-	struct bytes words[1 + TRAIL_MAX] = {bytes_of_string(latest_of(receipt))};
+	struct bytes words[1 + TRAIL_MAX] = {bytes_of_string(receipt_latest(receipt))};
 	struct stored_object object;
 	struct stored_edit edit;
 
