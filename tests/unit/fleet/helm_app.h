@@ -18,7 +18,7 @@ enum { AT_BERLIN, AT_OSLO, AT_ROME, SITES };
 static const char *const registries[SITES] = {BERLIN, OSLO, ROME};
 /* For each Job that ran: its image, and in parentheses the application's version at that time. */
 static const char *runs[SITES];
-static const char *failing; /* the registry of the site whose Jobs fail, or "" */
+static const char *failing = ""; /* the registry of the site whose Jobs fail, or "" */
 static const char *app_uid;
 static unsigned chaos; /* the state of the random faults; 0: there are none */
 
