@@ -32,8 +32,8 @@ struct object_health {
 /* Zeroed memory selects the shipped rules, and judges each object by itself. */
 struct health_sources {
 	const json_t *rules; /* precede the shipped ones; health_rules_check() has accepted them */
-	/* Reads a Job of the object's site as a new reference, or as NULL if there is none.  The key is
-	 * "jobs/NAMESPACE/NAME".  Returns false if the Job is not visible. */
+	/* Reads a Job of the object's site as a new reference, or as NULL if there is none.
+	 * The key is "jobs/NAMESPACE/NAME".  Returns false if the Job is not visible. */
 	bool (*read_job)(void *context, const char *key, json_t **ret_job);
 	void *context;
 };

@@ -60,12 +60,11 @@ static void advise_on_set(struct fleet_controller *controller, const struct site
 	pod = stuck_pod_find(set, pods);
 	name = object_json_text(pod, "metadata.name");
 	if (is_plain_name(name))
-		message_set(
-			advice,
-			". The Pod %s has an earlier template, and its StatefulSet does not "
-			"replace "
-			"it while it is not ready. At the site, run: kubectl delete pod -n %.*s %s",
-			name, BYTES_ARGS(slice_until(key, '/')), name);
+		message_set(advice,
+			    ". The Pod %s has an earlier template, and its StatefulSet does not "
+			    "replace it while it is not ready. Run `kubectl delete pod -n %.*s %s` "
+			    "at the site",
+			    name, BYTES_ARGS(slice_until(key, '/')), name);
 	json_decref(set);
 	json_decref(pods);
 	workspace_fini(&work);

@@ -192,9 +192,12 @@ void control_examine(struct fleet_controller *controller, struct site_slot *slot
 	slot->health.all_notes = 0;
 	slot->health.is_explained = false;
 	control_examine_jobs(controller, slot);
-	if (slot->stage == PLACEMENT_NO_STAGE || !receipt_confirms(receipt, receipt->revision))
+	if (slot->health.is_unconfirmed)
+		slot->health.confirmed_ms = controller->now_ms;
+	slot->health.is_unconfirmed = !receipt_confirms(receipt, receipt->revision);
+	if (slot->stage == PLACEMENT_NO_STAGE || slot->health.is_unconfirmed)
 		return;
-	/* A rollback leaves the objects that only the failed revision has, and they may be broken. */
+	/* A rollback leaves the objects that only the failed revision has, which may be broken. */
 	revision = control_revision(controller, slot->placement,
 				    control_is_rolled_back(slot) ? receipt->notes.good
 								 : receipt->revision);
@@ -221,7 +224,9 @@ bool control_is_settling(const struct site_slot *slot, int64_t now_ms)
 {
 	int64_t age_ms = llabs(now_ms - slot->receipt.delivered_ms);
 
-	return (slot->health.all_notes & NOTE_MAY_BE_STALE) && age_ms < SETTLE_MS &&
+	/* A delivery over a slow link arrives long after it began. */
+	return (slot->health.all_notes & NOTE_MAY_BE_STALE) &&
+	       (age_ms < SETTLE_MS || llabs(now_ms - slot->health.confirmed_ms) < SETTLE_MS) &&
 	       age_ms < slot->placement->spec.deadline_ms;
 }
 

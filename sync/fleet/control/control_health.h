@@ -23,6 +23,8 @@ enum object_note {
 struct slot_health {
 	uint32_t rules; /* the checksum of the rules that the marks follow */
 	uint8_t all_notes;
+	bool is_unconfirmed;
+	int64_t confirmed_ms; /* when this controller saw the site confirm a delivery; or 0 */
 	bool is_explained;
 	char *detail; /* continues the sentence about the first object that is not ready; or NULL */
 };

@@ -6,7 +6,8 @@
 
 #define IS(type, status, reason) "{'type':'" type "','status':'" status "','reason':'" reason "'}"
 #define AT(generation, type, status, reason) \
-	"{'observedGeneration':" #generation ",'type':'" type "','status':'" status "','reason':'" reason "'}"
+	"{'observedGeneration':" #generation ",'type':'" type "','status':'" status \
+	"','reason':'" reason "'}"
 #define CONDITIONS(list) "'conditions':[" list "]"
 #define GATEWAYS "gateway.networking.k8s.io"
 #define COMPLETE IS("Complete", "True", "")

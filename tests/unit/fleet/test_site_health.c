@@ -99,6 +99,24 @@ static void the_previous_job_of_a_helm_chart_does_not_pass_a_stage(void **state)
 	assert_string_equal(settle(), "Complete");
 }
 
+static void a_late_delivery_still_gives_the_controllers_time_to_react(void **state)
+{
+	(void)state;
+	begin_with(CHART, "helm.cattle.io", "HelmChart", "'valuesContent':'1'");
+	put_job("Complete");
+	set_field(FLEET_OBJECTS CHART, "spec", "'valuesContent':'2'");
+	for (int i = 0;
+	     i < SETTLE_S && *field_of(hub_get(BERLIN CHART), "spec.valuesContent") == '1'; i++)
+		hub_run(1);
+	assert_string_equal(field_of(hub_get(BERLIN CHART), "spec.valuesContent"), "2");
+	hub.disconnected = BERLIN;
+	hub_run(60);
+	hub.disconnected = NULL;
+	hub_run(5);
+	assert_string_equal(status("phase"), "Progressing");
+	assert_string_equal(settle(), "Complete");
+}
+
 static void a_status_that_a_rule_accepts_is_copied_with_the_generation_of_the_fleet(void **state)
 {
 	(void)state;
@@ -133,7 +151,8 @@ static const char *named_pod(void)
 	if (!shown || !stored)
 		return "";
 	assert_memory_equal(stored, shown, strlen(shown));
-	return shown + strlen(command);
+	shown += strlen(command);
+	return TEXT("%.*s", (int)strcspn(shown, "`"), shown);
 }
 
 static void only_a_pod_whose_deletion_helps_is_named(void **state)
@@ -172,6 +191,7 @@ int main(void)
 		cmocka_unit_test(the_previous_job_of_a_helm_chart_does_not_pass_a_stage),
 		cmocka_unit_test(
 			a_status_that_a_rule_accepts_is_copied_with_the_generation_of_the_fleet),
+		cmocka_unit_test(a_late_delivery_still_gives_the_controllers_time_to_react),
 		cmocka_unit_test(only_a_pod_whose_deletion_helps_is_named),
 	};
 
