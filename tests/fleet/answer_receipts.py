@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""answer_receipts.py URL: answers the receipts in a site's store, as the controller manager does."""
+"""answer_receipts.py URL [--workloads]: answers the receipts in a site's store, as the controller manager does.
+
+With --workloads, Deployments with one replica also become ready, and Jobs succeed."""
 import base64
 import json
 import sys
@@ -8,6 +10,7 @@ import time
 import urllib.request
 
 FOLDER = b"/registry/replicasets/kedge-system"
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 MAGIC = b"k8s\0"
 OBJECT, METADATA, GENERATION, STATUS, OBSERVED = 2, 1, 7, 3, 3
 
@@ -41,28 +44,53 @@ def encode(fields):
                     for number, value in sorted(fields.items()))
 
 
-def answered(value):
+def with_status(value, status_of):
     envelope = decode(value[len(MAGIC):])
-    receipt = decode(envelope[OBJECT])
-    receipt[STATUS] = encode({OBSERVED: decode(receipt[METADATA])[GENERATION]})
-    return MAGIC + encode({**envelope, OBJECT: encode(receipt)})
+    fields = decode(envelope[OBJECT])
+    fields[STATUS] = encode(status_of(decode(fields[METADATA])[GENERATION]))
+    return MAGIC + encode({**envelope, OBJECT: encode(fields)})
+
+
+def answered(value):
+    return with_status(value, lambda generation: {OBSERVED: generation})
+
+
+def condition(name):
+    return encode({1: name, 2: b"True"})
+
+
+def rolled_out(deployment):
+    counts = {2: 1, 3: 1, 4: 1, 7: 1}  # all, updated, available and ready replicas
+    progressing = condition(b"Progressing") + encode({4: b"NewReplicaSetAvailable"})
+    return with_status(deployment, lambda generation: {1: generation, 6: progressing, **counts})
+
+
+def succeeded(job):
+    return with_status(job, lambda _: {1: condition(b"Complete"), 5: 1})
 
 
 def call(method, request):
     body = json.dumps(request, default=lambda data: base64.b64encode(data).decode()).encode()
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with opener.open(f"{sys.argv[1]}/v3/kv/{method}", body, timeout=60) as response:
+    with OPENER.open(f"{sys.argv[1]}/v3/kv/{method}", body, timeout=60) as response:
         return json.load(response)
 
 
+def update_all(folder, update):
+    for kv in call("range", {"key": folder + b"/", "range_end": folder + b"0"}).get("kvs", []):
+        old = base64.b64decode(kv["value"])
+        if update(old) != old:
+            call("txn", {"compare": [{"key": kv["key"], "target": "MOD", "mod_revision": kv["mod_revision"]}],
+                         "success": [{"request_put": {"key": kv["key"], "value": update(old)}}]})
+
+
 def main():
+    has_workloads = "--workloads" in sys.argv
     while True:
-        for kv in call("range", {"key": FOLDER + b"/", "range_end": FOLDER + b"0"}).get("kvs", []):
-            old = base64.b64decode(kv["value"])
-            if answered(old) != old:
-                call("txn", {"compare": [{"key": kv["key"], "target": "MOD", "mod_revision": kv["mod_revision"]}],
-                             "success": [{"request_put": {"key": kv["key"], "value": answered(old)}}]})
-        time.sleep(0.1)
+        update_all(FOLDER, answered)
+        if has_workloads:
+            update_all(b"/registry/deployments", rolled_out)
+            update_all(b"/registry/jobs", succeeded)
+        time.sleep(1 if has_workloads else 0.1)
 
 
 if __name__ == "__main__":

@@ -3,11 +3,17 @@
 #
 # Builds helm and Flux's kustomize-controller from their Go modules into the cache, once for each go.mod, and prints the
 # directory. It also holds the definition of Kustomization. lock.sh changes the versions. Exit status 77 means "skipped".
+# With the argument "helm", it builds only Helm.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
 . "$here/../../lib/lib.sh"
 
+case ${1:-} in
+helm) wanted=helm ;;
+'') wanted=kustomizations.yaml ;;
+*) die "usage: build.sh [helm]" ;;
+esac
 flux=github.com/fluxcd/kustomize-controller
 
 # Most of the code is cloud SDKs and a WebAssembly runtime, which the test never calls. They are not optimized.
@@ -32,10 +38,11 @@ build_clients() {
 	go_env readonly
 	cd "$here"
 	build_program "$bin/helm" helm.sh/helm/v4/cmd/helm
+	[ "$wanted" != helm ] || return 0
 	build_program "$bin/kustomize-controller" "$flux"
 	install -m 644 "$(go list -m -f '{{.Dir}}' "$flux")"/config/crd/bases/*_kustomizations.yaml "$bin/kustomizations.yaml"
 }
 
 bin=$(cache_root)/fleet-clients-$(sha256sum <"$here/go.mod" | cut -c1-16)
-[ -s "$bin/kustomizations.yaml" ] || (build_clients "$bin")
+[ -s "$bin/$wanted" ] || (build_clients "$bin")
 printf '%s\n' "$bin"
