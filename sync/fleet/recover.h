@@ -13,7 +13,7 @@
 enum recover_flag { RECOVER_DECIDES = 1, RECOVER_SKIPS_HOOKS = 2 };
 
 /* Reports what a decision changes at the sites of one Placement, or of all if `name` is NULL.
- * docs/reference/json-output.md has the fields.  If one Placement is not ready for the decision,
+ * docs/reference/placement.md has the fields.  If one Placement is not ready for the decision,
  * none is recorded. */
 json_t *fleet_recover(struct fleet_controller *controller, const char *name, unsigned flags,
 		      char ret_message[FLEET_MESSAGE_BYTES]);

@@ -30,9 +30,7 @@ repeat_delivery() { sed -i '/^kubectl wait/d' "$work/10.sh" && run_step 9 hub &&
 
 # The new hub has created objects again, so it has another fleet revision than the site.
 resume_delivery() { # OLD-PRICE NEW-PRICE
-	await "the rollout halts" shows '^Phase: +Halted' on hub kedge fleet status shop || return
-	verify "the site is blocked" delivery_shows 'kedge fleet reset shop --site berlin' || return
-	verify "the site is reset" on hub kedge fleet reset shop --site berlin || return
+	await "the recovery is decided" on hub kedge fleet recover --yes || return
 	await "the site is ready" delivery_shows '^State: +Ready' || return
 	verify "the site still has its price" has_price "$1"
 	verify "the hub sets a new price" set_price "$2"
