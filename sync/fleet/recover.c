@@ -225,7 +225,8 @@ static json_t *preview_all(struct fleet_controller *controller, const char *name
 		report = preview(controller, one, flags);
 		if ((flags & RECOVER_DECIDES) && object_json_text(report, "obstacle")[0])
 			message_set(message,
-				    "%s is not ready, because %s. See kedge fleet status %s",
+				    "%s is not ready, because %s. See kedge fleet status %s. To "
+				    "decide for another Placement only, give its name",
 				    one->name, object_json_text(report, "obstacle"), one->name);
 		controller->has_failed |= json_array_append_new(list, report) != 0;
 	}
