@@ -13,7 +13,7 @@ old=$("$root/tests/upgrade/build.sh" 0.5.0) || exit $?
 
 last_delivery() {
 	at_site berlin get replicaset shop -n kedge-system -o json |
-		jq -er '.metadata.annotations | [.["kedge.dev/" + ("revision", "sequence", "delivered-generation")]] | join(" ")'
+		jq -enr 'input.metadata.annotations | [.["kedge.dev/" + ("revision", "sequence", "delivered-generation")]] | join(" ")'
 }
 
 switch_hub() { # PROGRAM

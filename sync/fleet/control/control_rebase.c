@@ -183,7 +183,7 @@ bool control_has_proven(struct fleet_controller *controller, const struct site_s
 /* --- the write -------------------------------------------------------------------------------- */
 
 /* The site's position is before the first hook that it has yet to run. */
-static int64_t hook_position(const struct rebase *rebase, const struct lineage *lineage)
+static int64_t hook_position(const struct rebase *rebase, const struct fleet_lineage *lineage)
 {
 	for (size_t i = 0; i < rebase->run_count; i++)
 		if (rebase->runs[i].is_due)
@@ -191,7 +191,7 @@ static int64_t hook_position(const struct rebase *rebase, const struct lineage *
 	return rebase->sequence;
 }
 
-static void move_receipt(const struct rebase *rebase, const struct lineage *lineage,
+static void move_receipt(const struct rebase *rebase, const struct fleet_lineage *lineage,
 			 const struct fleet_revision *base, struct receipt *receipt)
 {
 	int64_t position = hook_position(rebase, lineage);
@@ -217,7 +217,7 @@ bool control_plan_rebase(struct fleet_controller *controller, struct workspace *
 			 const struct site_slot *slot, struct site_delivery *delivery,
 			 struct site_plan *ret_plan)
 {
-	const struct lineage *lineage = &slot->placement->rollout.lineage;
+	const struct fleet_lineage *lineage = &slot->placement->rollout.lineage;
 	struct rebase rebase = control_begin_rebase(work, slot, delivery->stored_receipt.value);
 	struct receipt *receipt = &ret_plan->receipt;
 	struct fleet_revision base;

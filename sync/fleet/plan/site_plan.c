@@ -261,8 +261,8 @@ void site_plan_put_receipt(struct txn_draft *txn, const struct site_delivery *de
 		txn_draft_delete(txn, key);
 		return;
 	}
-	/* A restored hub may create a receipt that the site has.  With the same UID, sync merges the
-	 * two.  With another, the empty one would win. */
+	/* A restored hub may create a receipt that the site has.  With the same UID, sync merges
+	 * the two.  With another, the empty one would win. */
 	txn_draft_put(txn, key,
 		      receipt_write(work, receipt, delivery->stored_receipt.value,
 				    &(struct receipt_origin){delivery->placement, key,

@@ -5,13 +5,13 @@
 
 #define ORIGIN 1 /* precedes the first release; a receipt with the sequence 0 is a new site's */
 
-void lineage_read(const json_t *record, int64_t sequence, struct lineage *ret_lineage)
+void lineage_read(const json_t *record, int64_t sequence, struct fleet_lineage *ret_lineage)
 {
 	const json_t *releases = json_object_get(record, "releases");
 	struct recovery_decision *decision = &ret_lineage->decision;
 
 	/* Release 0.5.0 keeps no list, so all that precedes its last release counts as known. */
-	*ret_lineage = (struct lineage){.releases = {sequence}};
+	*ret_lineage = (struct fleet_lineage){.releases = {sequence}};
 	/* A record with a damaged sequence cannot tell which releases it has made. */
 	if (sequence <= 0 && object_json_text(record, "current")[0])
 		ret_lineage->releases[0] = INT64_MAX;
@@ -28,7 +28,7 @@ void lineage_read(const json_t *record, int64_t sequence, struct lineage *ret_li
 	TEXT_SET(decision->revision, object_json_text(record, "recovery.revision"));
 }
 
-bool lineage_write(const struct lineage *lineage, json_t *record)
+bool lineage_write(const struct fleet_lineage *lineage, json_t *record)
 {
 	const struct recovery_decision *decision = &lineage->decision;
 	json_t *releases = lineage->releases[1] ? json_array() : NULL;
@@ -48,7 +48,7 @@ bool lineage_write(const struct lineage *lineage, json_t *record)
 	return !failed;
 }
 
-void lineage_add(struct lineage *lineage, int64_t sequence)
+void lineage_add(struct fleet_lineage *lineage, int64_t sequence)
 {
 	int64_t *releases = lineage->releases;
 
@@ -59,7 +59,7 @@ void lineage_add(struct lineage *lineage, int64_t sequence)
 	releases[0] = sequence;
 }
 
-int64_t lineage_known_at(const struct lineage *lineage, int64_t sequence)
+int64_t lineage_known_at(const struct fleet_lineage *lineage, int64_t sequence)
 {
 	for (size_t i = 0; i < LINEAGE_MAX && lineage->releases[i]; i++)
 		if (lineage->releases[i] <= sequence)
@@ -78,7 +78,7 @@ int64_t lineage_reach_of(const struct receipt *receipt)
 	return reach;
 }
 
-bool lineage_is_ahead(const struct lineage *lineage, const struct receipt *receipt)
+bool lineage_is_ahead(const struct fleet_lineage *lineage, const struct receipt *receipt)
 {
 	int64_t reach = lineage_reach_of(receipt);
 

@@ -18,21 +18,21 @@ struct recovery_decision {
 	bool skips_hooks;
 };
 
-struct lineage {
+struct fleet_lineage {
 	int64_t releases[LINEAGE_MAX]; /* their sequences, the newest first; 0 follows the last */
 	struct recovery_decision decision;
 };
 
 /* `sequence` is that of the record's current release. */
-void lineage_read(const json_t *record, int64_t sequence, struct lineage *ret_lineage);
+void lineage_read(const json_t *record, int64_t sequence, struct fleet_lineage *ret_lineage);
 /* Adds the lineage to the rollout record.  false: out of memory. */
-bool lineage_write(const struct lineage *lineage, json_t *record);
-void lineage_add(struct lineage *lineage, int64_t sequence);
+bool lineage_write(const struct fleet_lineage *lineage, json_t *record);
+void lineage_add(struct fleet_lineage *lineage, int64_t sequence);
 
 /* The newest known release up to this sequence.  Before the first one, the result is 1. */
-int64_t lineage_known_at(const struct lineage *lineage, int64_t sequence);
+int64_t lineage_known_at(const struct fleet_lineage *lineage, int64_t sequence);
 /* The newest release that the site has, or toward which it has taken a step. */
 int64_t lineage_reach_of(const struct receipt *receipt);
-bool lineage_is_ahead(const struct lineage *lineage, const struct receipt *receipt);
+bool lineage_is_ahead(const struct fleet_lineage *lineage, const struct receipt *receipt);
 
 #endif

@@ -36,7 +36,7 @@ struct rollout {
 	struct rollout_stage stages[PLACEMENT_STAGES_MAX];
 	size_t stage_count;
 	struct hook_log hooks;
-	struct lineage lineage;
+	struct fleet_lineage lineage;
 };
 
 /* An empty or damaged value gives an empty record. */

@@ -8,9 +8,19 @@
 
 static const char *const names[SITES] = {"berlin", "oslo", "rome"};
 
-#define assert_held(site, version) do { assert_string_equal(app_at(site), version); assert_string_equal(runs[site], ""); assert_contains(site_summary(names[site]), "Blocked: The site has a release"); } while (0)
+#define assert_held(site, version) \
+	do { \
+		assert_string_equal(app_at(site), version); \
+		assert_string_equal(runs[site], ""); \
+		assert_contains(site_summary(names[site]), "Blocked: The site has a release"); \
+	} while (0)
 
-#define assert_ready(site, version, jobs) do { assert_contains(site_summary(names[site]), "Ready"); assert_string_equal(app_at(site), version); assert_string_equal(runs[site], jobs); } while (0)
+#define assert_ready(site, version, jobs) \
+	do { \
+		assert_contains(site_summary(names[site]), "Ready"); \
+		assert_string_equal(app_at(site), version); \
+		assert_string_equal(runs[site], jobs); \
+	} while (0)
 
 static void begin_with_backup(void)
 {
@@ -326,6 +336,21 @@ static void a_site_keeps_the_addresses_of_a_service(void **state)
 	assert_contains(json_at(hub_get(BERLIN WEB), "spec.ports"), "30001");
 }
 
+static void a_new_receipt_does_not_displace_that_of_the_site(void **state)
+{
+	const char *uid;
+
+	(void)state;
+	begin_with_backup();
+	uid = field_of(hub_get(RECEIPT), "metadata.uid");
+	connect_berlin(false);
+	hub_put(RECEIPT, NO_OBJECT);
+	pass(SETTLE_S);
+	assert_int_equal(written_at(RECEIPT), 0);
+	reconnect();
+	assert_string_equal(field_of(hub_get(RECEIPT), "metadata.uid"), uid);
+}
+
 static void a_restored_site_is_updated_again(void **state)
 {
 	(void)state;
@@ -382,6 +407,7 @@ int main(void)
 		cmocka_unit_test(a_canary_that_is_ahead_passes_only_what_it_has_been_through),
 		cmocka_unit_test(a_lost_placement_is_installed_again_without_a_change),
 		cmocka_unit_test(a_site_keeps_the_addresses_of_a_service),
+		cmocka_unit_test(a_new_receipt_does_not_displace_that_of_the_site),
 		cmocka_unit_test(a_restored_site_is_updated_again),
 		cmocka_unit_test(a_nonsense_receipt_stops_only_its_site),
 		cmocka_unit_test(a_trail_that_an_older_hub_did_not_extend_is_ignored),
