@@ -2,8 +2,10 @@
 #include "tests/sim/fleet/controllers.h"
 
 #include "tests/sim/fleet/invariants.h"
+#include "tests/sim/fleet/readiness.h"
 #include "tests/sim/fleet/servers.h"
 #include "tests/sim/fleet/steps.h"
+#include "tests/sim/fleet/windows.h"
 
 #include <stdlib.h>
 
@@ -41,6 +43,7 @@ static bool store_read(void *context, const struct range_op *ranges, size_t coun
 		return false;
 	if (suffers(controller, 100))
 		steps_interfere(NULL);
+	readiness_update();
 	for (size_t i = 0; i < count; i++) {
 		struct range_result *result = &ret_results[i];
 
@@ -119,6 +122,7 @@ static struct fleet_controller *make(struct sim_controller *controller, const ch
 					    .kubernetes_minor = FLEET_MINOR,
 					    .quiet_ms = QUIET_MS,
 					    .txn_objects_max = world.txn_objects_max,
+					    .zones = windows_zones,
 					    .only_site = only_site};
 	struct fleet_controller *made;
 
@@ -156,6 +160,7 @@ void controller_start(int index)
 					      .skew_ms = index ? CLOCK_SKEW_MS : 0,
 					      .watched = world.changes.count,
 					      .reads = json_object()};
+	readiness_note_start(controller);
 	controller->controller = make(controller, NULL);
 }
 

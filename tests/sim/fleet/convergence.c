@@ -3,16 +3,20 @@
 
 #include "sync/kube/site_card.h"
 #include "tests/sim/fleet/controllers.h"
+#include "tests/sim/fleet/helm.h"
 #include "tests/sim/fleet/invariants.h"
 #include "tests/sim/fleet/kubelets.h"
 #include "tests/sim/fleet/local_changes.h"
 #include "tests/sim/fleet/operator.h"
+#include "tests/sim/fleet/recovery.h"
 #include "tests/sim/fleet/servers.h"
 #include "tests/sim/fleet/sites.h"
+#include "tests/sim/fleet/windows.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
-#define ROUNDS_MAX 60
+#define ROUNDS_MAX 150 /* A site that kept crashing must stay ready for ten minutes. */
 #define TICKS_PER_ROUND 4
 #define TICK_MS 2000
 
@@ -21,16 +25,10 @@ static char problem[FLEET_MESSAGE_BYTES]; /* why the fleet has not converged */
 static bool has_state(const struct sim_site *site, int placement, const char *state)
 {
 	json_t *object = hub_json(FLEET_OBJECTS SITE_CARDS, site->name);
-	const char *found;
-	char label[64];
-	bool has;
+	const char *found = state_label(object, placement);
+	bool has = !strcmp(found, state);
 
-	snprintf(label, sizeof(label), PLACEMENT_STATE_LABEL "%s", placement_names[placement]);
-	found = json_string_value(
-		json_object_get(object_json_at(object, "metadata.labels"), label));
-	has = found && !strcmp(found, state);
-	message_set(problem, "%s is %s for %s", site->name, found ? found : "unlabelled",
-		    placement_names[placement]);
+	message_set(problem, "%s is %s for %s", site->name, found, placement_names[placement]);
 	json_decref(object);
 	return has;
 }
@@ -45,6 +43,17 @@ static bool is_complete(int placement)
 		    object_json_text(object, "status.message"));
 	json_decref(object);
 	return is;
+}
+
+static bool status_mentions(int placement, const char *text)
+{
+	json_t *object = hub_json(FLEET_OBJECTS PLACEMENT_KEYS, placement_names[placement]);
+	char *printed = json_dumps(object, 0);
+	bool mentions = printed && strstr(printed, text);
+
+	free(printed);
+	json_decref(object);
+	return mentions;
 }
 
 static bool has_objects(const struct sim_site *site)
@@ -91,7 +100,8 @@ static bool has_converged(bool is_exact)
 			     (is_exact && (!has_values(site, i) || (!i && !has_objects(site))))))
 				return false;
 	}
-	return true;
+	message_set(problem, "Helm does not finish");
+	return helm_is_done();
 }
 
 /* The operator does only what the status asks for. */
@@ -101,13 +111,17 @@ static void attend(void)
 		operator_apply_manifests(i);
 		if (!is_complete(i) && strstr(problem, "NeedsApproval"))
 			operator_approve(i);
+		if (strstr(problem, "NeedsRecovery") && strstr(problem, "--skip-away"))
+			operator_skip_away(i);
+		if (status_mentions(i, "kedge fleet recover"))
+			recovery_run_command(i);
 		EACH_SITE (site) {
 			struct receipt receipt = end_receipt(&site->twin, i);
 
 			site_approve_held_changes(site);
 			invariants_note_approval(site);
 			if ((receipt.request != REQUEST_RESET || receipt.applying[0]) &&
-			    (receipt.kept ||
+			    (receipt.kept || has_state(site, i, "RolledBack") ||
 			     (has_state(site, i, "Blocked") && invariants_may_be_blocked(site))))
 				operator_request(i, site, REQUEST_RESET);
 		}
@@ -120,6 +134,16 @@ static void pass_round(void)
 		world_tick(TICK_MS);
 }
 
+static void wait_for_window(void)
+{
+	EACH_SITE (site)
+		for (int i = 0; i < PLACEMENTS; i++)
+			if (windows_wait_ms(site) && has_state(site, i, "Scheduled")) {
+				world_tick(windows_wait_ms(site));
+				return;
+			}
+}
+
 static void converge(const char *invariant, bool is_exact)
 {
 	for (int round = 0; round < ROUNDS_MAX; round++) {
@@ -127,6 +151,8 @@ static void converge(const char *invariant, bool is_exact)
 		if (has_converged(is_exact))
 			return;
 		attend();
+		if (round % 2)
+			wait_for_window();
 	}
 	has_converged(is_exact);
 	world_fail(invariant, "%s", problem);
@@ -134,7 +160,8 @@ static void converge(const char *invariant, bool is_exact)
 
 static void repair_everything(void)
 {
-	world.has_faults = world.is_hub_full = false;
+	world.has_faults = world.is_hub_full = world.is_loss_unnoticed = false;
+	helm_publish_correction();
 	for (int i = 0; i < CONTROLLERS; i++)
 		world.controllers[i].is_lagging = false;
 	if (!world.controllers[0].controller)
@@ -144,6 +171,9 @@ static void repair_everything(void)
 
 		site->is_cut = site->is_stalled = site->is_manager_down = false;
 		site_set_version(site, FLEET_MINOR);
+		site->pods_ready_ms = 0;
+		if (model.window.kind != DAILY)
+			model.window.kind = ALWAYS;
 		model.is_shop = true;
 		model.is_canary = !site->index;
 		operator_write_site(site, model);
@@ -171,14 +201,13 @@ static void reset_modified_sites(void)
 /* A disconnected site does not hold up a rollout, and catches up afterwards. */
 static void roll_out_without_one_site(void)
 {
-	int index = object_index(BYTES_LITERAL("deployments/shop/web"));
 	struct sim_site *absent = &world.sites[world.site_count - 1];
-	struct sim_object object = fleet_object(index);
+	struct sim_object object = fleet_object(WEB);
 
 	world_trace("  %s is disconnected", absent->name);
 	absent->is_cut = true;
 	object.fields[0] = GOOD_VALUES + 1;
-	operator_write_object(index, object);
+	operator_write_object(WEB, object);
 	converge("away", true);
 	world_trace("  %s is connected", absent->name);
 	absent->is_cut = false;
@@ -223,6 +252,7 @@ static void check_holders(void)
 void convergence_check(void)
 {
 	world_trace("the faults stop");
+	world_pass_calmly(world.is_unattended ? 3 : 0);
 	repair_everything();
 	converge("converge", false);
 	local_changes_check();

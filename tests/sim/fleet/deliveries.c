@@ -3,8 +3,11 @@
 
 #include "tests/sim/fleet/kubelets.h"
 #include "tests/sim/fleet/operator.h"
+#include "tests/sim/fleet/recovery.h"
+#include "tests/sim/fleet/rollbacks.h"
 #include "tests/sim/fleet/servers.h"
 #include "tests/sim/fleet/stages.h"
+#include "tests/sim/fleet/windows.h"
 
 /* --- the beginning of a delivery -------------------------------------------------------------- */
 
@@ -33,20 +36,24 @@ static void check_turn(const struct delivery *delivery, const struct rollout *ro
 	const struct placement_model *model = &world.model.placements[delivery->placement];
 	struct stage_truth truth;
 
-	if (stage && strcmp(passed_revision(rollout, delivery->placement, 0), delivery->name) != 0)
+	if (stage &&
+	    strcmp(passed_revision(rollout, delivery->placement, 0), delivery->goal.name) != 0)
 		delivery_fail(delivery, "F3", "does not wait for the canary", "");
 	if (stage && model->is_manual && !world.model.is_stage_approved[delivery->placement])
 		delivery_fail(delivery, "F3", "does not wait for approval", "");
 	if (!delivery->controller->is_informed)
 		return;
-	if (!is_live(delivery->placement, delivery->target))
+	if (!is_live(delivery->placement, revision_named(delivery->goal.name)))
 		delivery_fail(delivery, "F3", "begins a withdrawn revision", "");
 	for (int i = 0; i <= stage; i++) {
-		truth = count_stage(delivery->controller, delivery->placement, i, delivery->name);
+		truth = count_stage(delivery->controller, delivery->placement, i,
+				    delivery->goal.name);
 		if (truth.failed > model->max_failed)
 			delivery_fail(delivery, "F3", "ignores a halt", "");
+		if (truth.failed + truth.rolled_back > model->max_failed)
+			delivery_fail(delivery, "F14", "goes on after a rollback", "");
 		if (i == stage && model->max_concurrent &&
-		    truth.progressing >= model->max_concurrent)
+		    truth.progressing + truth.recovering >= model->max_concurrent)
 			delivery_fail(delivery, "F3", "exceeds maxConcurrent", "");
 	}
 }
@@ -56,13 +63,16 @@ static void check_stage(const struct delivery *delivery)
 	struct site_history *history = &histories[delivery->site->index];
 	int placement = delivery->placement, stage = stage_of(delivery->site, placement), release;
 	struct rollout rollout = hub_rollout(placement);
-	bool is_current = !strcmp(delivery->name, rollout.current);
+	bool is_current = !strcmp(delivery->goal.name, rollout.current);
 
 	if (stage == NO_STAGE || world.model.placements[placement].is_paused)
 		delivery_fail(delivery, "F3", "ignores the selector or the pause", "");
-	if (!strcmp(delivery->name, delivery->before.revision))
+	if (!strcmp(delivery->goal.name, delivery->before.revision) || delivery->is_rollback)
 		return;
-	if (strcmp(delivery->name, passed_revision(&rollout, placement, stage)) != 0) {
+	/* The site's own rollback has closed its stage. */
+	if (is_current && is_reset(delivery) && delivery->before.notes.rejected == rollout.sequence)
+		return;
+	if (strcmp(delivery->goal.name, passed_revision(&rollout, placement, stage)) != 0) {
 		if (!is_current)
 			delivery_fail(delivery, "F3", "begins a superseded revision", "");
 		check_turn(delivery, &rollout, stage);
@@ -85,7 +95,7 @@ static bool is_in_the_way(const struct delivery *delivery, int index, const stru
 	const struct sim_object *target = &delivery->target->objects[index];
 
 	return twin->exists && target->exists && !delivery->base->objects[index].exists &&
-	       !was_released(index, twin) && !is_reset(delivery) &&
+	       !was_released(index, twin) && !delivery->before.recovering && !is_reset(delivery) &&
 	       !world.model.placements[delivery->placement].replaces_existing;
 }
 
@@ -119,7 +129,7 @@ static bool has_image(const struct known_revision *revision, int image)
 
 static void check_images(const struct delivery *delivery)
 {
-	for (int image = 0; image <= IMAGE_CUTS_LINK; image++) {
+	for (int image = 0; image <= IMAGE_CRASHES; image++) {
 		if (!has_image(delivery->target, image) ||
 		    has_image(revision_named(delivery->before.revision), image))
 			continue;
@@ -132,7 +142,7 @@ static void check_images(const struct delivery *delivery)
 
 static void check_beginning(const struct delivery *delivery)
 {
-	const struct site_history *history = &histories[delivery->site->index];
+	struct site_history *history = &histories[delivery->site->index];
 
 	if (!delivery->name[0] && (!history->may_remove[delivery->placement] ||
 				   stage_of(delivery->site, delivery->placement) != NO_STAGE))
@@ -140,11 +150,16 @@ static void check_beginning(const struct delivery *delivery)
 	if (is_reset(delivery) && !history->may_reset[delivery->placement])
 		delivery_fail(delivery, "local", "resets without a request", "");
 	check_answer(delivery);
-	if (delivery->name[0])
+	rollbacks_check_beginning(delivery);
+	if (delivery->name[0]) {
 		check_stage(delivery);
+		windows_check_beginning(delivery);
+	}
+	if (delivery->is_rollback && !delivery->placement)
+		history->was_rolled_back_to[chart_version(delivery->target)] = true;
 	if (delivery->controller->is_informed)
 		check_obstacles(delivery);
-	if (delivery->controller->is_informed &&
+	if (delivery->controller->is_informed && !delivery->is_rollback &&
 	    world.model.placements[delivery->placement].has_images)
 		check_images(delivery);
 }
@@ -219,6 +234,8 @@ static void check_object(const struct delivery *delivery, int index, struct byte
 	if ((delivery->controller->is_informed || !delivery->before.applying[0]) &&
 	    is_in_the_way(delivery, index, &old))
 		delivery_fail(delivery, "blocked", "overwrites the site's own ", key);
+	if (is_deleted && delivery->is_rollback)
+		delivery_fail(delivery, "F14", "deletes in a rollback ", key);
 	if (is_deleted) {
 		check_deletion(delivery, index);
 		check_data_survives(delivery, index, &old);
@@ -321,25 +338,65 @@ static const struct known_revision *base_of(const struct delivery *delivery)
 						: &empty_revision;
 }
 
+static void find_goal(struct delivery *delivery)
+{
+	int64_t finishing = delivery->after.notes.finishing;
+
+	TEXT_SET(delivery->goal.name, delivery->name);
+	delivery->goal.sequence = delivery->after.sequence;
+	delivery->is_rollback = delivery->after.notes.rejected && delivery->name[0] &&
+				strcmp(delivery->name, delivery->before.revision) != 0;
+	if (world.has_helm && finishing)
+		delivery->goal =
+			world.model.releases[delivery->placement]
+					    [release_number(delivery->placement, finishing)];
+}
+
+/* A note about health or about a Job needs no answer, so it must deliver and ask nothing. */
+static bool is_note(const struct receipt *before, const struct receipt *after)
+{
+	return after->generation && after->generation == before->generation &&
+	       after->delivered_generation == before->delivered_generation &&
+	       after->delivered_ms == before->delivered_ms && after->asked_ms == before->asked_ms &&
+	       after->sequence == before->sequence && after->request == before->request &&
+	       !strcmp(after->revision, before->revision) &&
+	       !strcmp(after->applying, before->applying);
+}
+
 void check_delivery(const struct sim_controller *controller, const struct etcd_txn *txn)
 {
 	struct delivery delivery = {.controller = controller, .txn = txn};
 	const struct receipt *before = &delivery.before, *after = &delivery.after;
-	bool is_question, is_removal;
+	bool keeps_generation, is_question, is_removal;
 
 	find_receipt(&delivery);
-	is_question = after->generation > after->delivered_generation;
+	keeps_generation = after->generation && after->generation == before->generation;
+	is_question = after->generation > after->delivered_generation || keeps_generation;
 	is_removal = !after->generation || (after->applying[0] && after->request == REQUEST_REMOVE);
 	delivery.name = is_removal ? "" : after->applying[0] ? after->applying : after->revision;
 	delivery.base = base_of(&delivery);
 	delivery.target = revision_named(delivery.name);
+	find_goal(&delivery);
 	world_trace(
-		"    %s %s %s: %s generation %lld, revision \"%s\", applying \"%s\", request %d",
-		controller->name, is_question ? "asks" : "writes to", delivery.site->name,
-		placement_names[delivery.placement], (long long)after->generation, after->revision,
-		after->applying, after->request);
-	if (after->generation && after->generation <= before->generation)
-		delivery_fail(&delivery, "F5", "does not raise the receipt's generation", "");
+		"    %s %s %s: %s generation %lld, revision \"%s\", applying \"%s\", request %d, "
+		"good \"%s\"",
+		controller->name,
+		is_note(before, after) ? "notes at"
+		: keeps_generation     ? "rebases"
+		: is_question	       ? "asks"
+		: delivery.is_rollback ? "rolls back"
+				       : "writes to",
+		delivery.site->name, placement_names[delivery.placement],
+		(long long)after->generation, after->revision, after->applying, after->request,
+		after->notes.good);
+	if (after->generation && after->generation < before->generation)
+		delivery_fail(&delivery, "F5", "lowers the receipt's generation", "");
+	if (keeps_generation && !is_note(before, after)) {
+		recovery_check_rebase(&delivery);
+		check_answer(&delivery);
+	}
+	if (!is_question)
+		recovery_check_delivery(&delivery);
 	if (!is_question && !before->applying[0])
 		check_beginning(&delivery);
 	else if (!is_question && revision_named(before->applying) != delivery.target)
@@ -352,5 +409,6 @@ void check_delivery(const struct sim_controller *controller, const struct etcd_t
 		if (catalog[i].placement == delivery.placement &&
 		    after->sequence == hub_rollout(delivery.placement).sequence)
 			histories[delivery.site->index].may_delete[i] = false;
+	world.result->paths[PATH_REPLAY] += strcmp(delivery.goal.name, delivery.name) != 0;
 	count_path(after->applying[0] ? PATH_CONTINUED : is_removal ? PATH_REMOVAL : PATH_DELIVERY);
 }

@@ -14,6 +14,8 @@ struct delivery {
 	struct receipt before, after;
 	const char *name; /* of the target; "" for a removal */
 	const struct known_revision *base, *target;
+	struct release goal; /* the target, or the release to which a missed hook leads */
+	bool is_rollback;    /* according to the controller */
 };
 
 void check_delivery(const struct sim_controller *controller, const struct etcd_txn *txn);

@@ -8,7 +8,7 @@
 
 #define REVISIONS_MAX 256
 
-const struct known_revision empty_revision;
+struct known_revision empty_revision;
 struct site_history histories[SITES_MAX];
 bool was_released_by[OBJECTS][PLACEMENTS];
 bool was_ever_approved[OBJECTS];
@@ -16,7 +16,7 @@ bool was_ever_approved[OBJECTS];
 static struct known_revision revisions[REVISIONS_MAX];
 static size_t revision_count;
 
-const struct known_revision *revision_named(const char *name)
+struct known_revision *revision_named(const char *name)
 {
 	if (!name[strspn(name, "0")])
 		return &empty_revision;
@@ -36,7 +36,12 @@ void learn_revision(struct bytes encoded)
 	TEXT_SET(known->name, stored->name);
 	for (size_t i = 0; i < stored->count; i++) {
 		int index = object_index(stored->objects[i].key);
+		enum sim_job_kind job = job_kind_of(stored->objects[i].key);
 
+		if (job < JOBS) {
+			known->jobs[job] = job_decode(stored_json_parse(stored->objects[i].value));
+			continue;
+		}
 		if (index < 0)
 			world_fail("F1", "a revision contains %.*s",
 				   BYTES_ARGS(stored->objects[i].key));
@@ -62,6 +67,9 @@ bool is_live(int placement, const struct known_revision *revision)
 					strcmp(object->uid, live.uid) != 0)))
 			return false;
 	}
+	for (enum sim_job_kind job = 0; job < JOBS && world.has_helm && !placement; job++)
+		if (revision->jobs[job].version != fleet_job(job).version)
+			return false;
 	return true;
 }
 
@@ -81,6 +89,49 @@ bool was_released(int index, const struct sim_object *twin)
 	for (size_t i = 0; i < revision_count; i++)
 		if (revisions[i].objects[index].exists &&
 		    object_has_same_fields(twin, &revisions[i].objects[index]))
+			return true;
+	return false;
+}
+
+bool has_same_content(const struct known_revision *a, const struct known_revision *b)
+{
+	for (int i = 0; i < OBJECTS; i++)
+		if (!object_has_same_fields(&a->objects[i], &b->objects[i]) ||
+		    a->objects[i].selector != b->objects[i].selector)
+			return false;
+	return true;
+}
+
+bool starts_job(const struct known_revision *from, const struct known_revision *to)
+{
+	for (int i = 0; i < JOBS; i++)
+		if (to->jobs[i].version && to->jobs[i].version != from->jobs[i].version)
+			return true;
+	return false;
+}
+
+int chart_version(const struct known_revision *revision)
+{
+	return revision->objects[SETTINGS].fields[0];
+}
+
+int release_number(int placement, int64_t sequence)
+{
+	int number = world.model.release[placement];
+
+	while (number && world.model.releases[placement][number].sequence != sequence)
+		number--;
+	return number;
+}
+
+bool is_lost(int placement, const struct receipt *receipt)
+{
+	const int64_t sequences[] = {receipt->sequence, receipt->hook_sequence,
+				     receipt->notes.finishing, receipt->recovering};
+
+	/* The sequence 1 stands for the time before the first release. */
+	for (size_t i = 0; i < sizeof(sequences) / sizeof(*sequences); i++)
+		if (sequences[i] > 1 && !release_number(placement, sequences[i]))
 			return true;
 	return false;
 }

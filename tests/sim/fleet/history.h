@@ -8,6 +8,9 @@
 struct known_revision {
 	char name[REVISION_NAME_BYTES];
 	struct sim_object objects[OBJECTS];
+	struct sim_job jobs[JOBS];
+	int releases; /* including the lost ones */
+	bool was_ready_at[SITES_MAX];
 };
 
 struct site_history {
@@ -20,17 +23,19 @@ struct site_history {
 	bool was_removal_requested[PLACEMENTS];
 	bool is_taken_over[OBJECTS];
 	bool may_delete[OBJECTS]; /* an approval has covered it since the site was last current */
+	bool was_rolled_back_to[VERSIONS_MAX];
+	int64_t edited_ms; /* when a person last changed a workload there */
 	bool was_restored;
 	bool has_lost_receipt; /* or the revision that it names; objects may be left over */
 	int64_t checked_heads;
 };
 
-extern const struct known_revision empty_revision;
+extern struct known_revision empty_revision;
 extern struct site_history histories[SITES_MAX];
 extern bool was_released_by[OBJECTS][PLACEMENTS];
 extern bool was_ever_approved[OBJECTS];
 
-const struct known_revision *revision_named(const char *name);
+struct known_revision *revision_named(const char *name);
 void learn_revision(struct bytes encoded);
 /* The Placement that the fleet's object belongs to, or -1. */
 int owner_of(int index, const struct sim_object *object);
@@ -38,5 +43,13 @@ bool is_live(int placement, const struct known_revision *revision);
 bool is_in_current(int placement, int index);
 bool is_contested(int index);
 bool was_released(int index, const struct sim_object *twin);
+/* Jobs and UIDs do not count. */
+bool has_same_content(const struct known_revision *a, const struct known_revision *b);
+bool starts_job(const struct known_revision *from, const struct known_revision *to);
+int chart_version(const struct known_revision *revision);
+/* The number of the release with this sequence, or 0 if the hub does not have it. */
+int release_number(int placement, int64_t sequence);
+/* Whether the receipt names a release that a restore of the hub has lost. */
+bool is_lost(int placement, const struct receipt *receipt);
 
 #endif

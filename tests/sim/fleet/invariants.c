@@ -5,10 +5,10 @@
 #include "tests/sim/fleet/deliveries.h"
 #include "tests/sim/fleet/local_changes.h"
 #include "tests/sim/fleet/operator.h"
+#include "tests/sim/fleet/readiness.h"
+#include "tests/sim/fleet/rollbacks.h"
 #include "tests/sim/fleet/servers.h"
 #include "tests/sim/fleet/stages.h"
-
-#include <stdio.h>
 
 static bool has_object_moved;
 
@@ -51,10 +51,36 @@ static void check_release(const struct sim_controller *controller, int placement
 	if ((removes_workload || removed * 4 > deletable) &&
 	    strcmp(world.model.approved_removals[placement], to) != 0)
 		world_fail("F7", "revision %s removes %d objects without approval", to, removed);
+}
+
+static void note_release(int placement, const struct rollout *rollout)
+{
+	int number = ++world.model.release[placement];
+
+	if (number == RELEASES_MAX)
+		world_fail("host", "there are too many releases");
+	TEXT_SET(world.model.releases[placement][number].name, rollout->current);
+	world.model.releases[placement][number].sequence = rollout->sequence;
+	revision_named(rollout->current)->releases++;
+	if (strcmp(world.model.urgent[placement], rollout->current) != 0)
+		world.model.urgent[placement][0] = 0;
+	memset(world.model.skips_away[placement], 0, sizeof(world.model.skips_away[placement]));
 	world.model.approved_removals[placement][0] = 0;
 	world.model.is_stage_approved[placement] = false;
 	world.model.released_ms[placement] = world.now_ms;
-	world.model.release[placement]++;
+}
+
+static void check_soak(const struct sim_controller *controller, int placement, const char *revision)
+{
+	struct stage_truth truth = count_stage(controller, placement, 0, revision);
+
+	if (world.model.skips_away[placement][0] &&
+	    (truth.absent == truth.selected || !controller->is_informed))
+		return;
+	if (world.now_ms + CLOCK_SKEW_MS < world.model.released_ms[placement] + SOAK_MS)
+		world_fail("F3", "the canary has passed %s without soaking", revision);
+	if (controller->is_informed)
+		readiness_check_soak(controller, placement);
 }
 
 static void check_rollout(const struct sim_controller *controller, int placement,
@@ -64,8 +90,10 @@ static void check_rollout(const struct sim_controller *controller, int placement
 	struct rollout old = hub_rollout(placement), new;
 
 	rollout_read(value, &new);
-	if (strcmp(old.current, new.current) != 0)
+	if (strcmp(old.current, new.current) != 0) {
 		check_release(controller, placement, old.current, new.current);
+		note_release(placement, &new);
+	}
 	for (int stage = 0; stage <= model->has_stages && new.current[0]; stage++) {
 		if (strcmp(passed_revision(&new, placement, stage), new.current) != 0)
 			continue;
@@ -77,9 +105,8 @@ static void check_rollout(const struct sim_controller *controller, int placement
 			    placement_names[placement], new.current);
 		if (controller->is_informed)
 			check_stage_has_passed(controller, placement, stage, new.current);
-		if (model->has_stages && !stage && model->soaks &&
-		    world.now_ms + CLOCK_SKEW_MS < world.model.released_ms[placement] + SOAK_MS)
-			world_fail("F3", "the canary has passed %s without soaking", new.current);
+		if (stage_soaks(placement, stage))
+			check_soak(controller, placement, new.current);
 	}
 }
 
@@ -103,31 +130,40 @@ static void note_status(const struct sim_controller *controller, int placement, 
 	json_decref(object);
 }
 
-static bool is_labelled_ready(json_t *site, int placement)
+static bool means_ready(const char *state)
 {
-	const char *state;
-	char label[64];
-	bool is;
+	return !strcmp(state, "Ready") || !strcmp(state, "Modified");
+}
 
-	snprintf(label, sizeof(label), PLACEMENT_STATE_LABEL "%s", placement_names[placement]);
-	state = json_string_value(json_object_get(object_json_at(site, "metadata.labels"), label));
-	is = state && (!strcmp(state, "Ready") || !strcmp(state, "Modified"));
-	json_decref(site);
-	return is;
+static void check_state(const struct sim_controller *controller, const struct sim_site *site,
+			int placement, const char *old, const char *new)
+{
+	if (!strcmp(old, new))
+		return;
+	world_trace("    %s: %s is %s for %s", controller->name, site->name, new,
+		    placement_names[placement]);
+	if (controller->is_informed && means_ready(new) && !means_ready(old) &&
+	    may_hold_delivery(site, placement, &readiness_of(site, placement)->receipt))
+		world_fail("F8", "%s becomes ready for %s while it holds changes", site->name,
+			   placement_names[placement]);
+	if (!strcmp(new, "Failed"))
+		readiness_check_failure(controller, site, placement);
 }
 
 static void check_labels(const struct sim_controller *controller, struct kv write)
 {
-	EACH_SITE (site)
-		for (int i = 0; i < PLACEMENTS && slice_is(write.key, site->name); i++) {
-			struct receipt receipt = end_receipt(&site->twin, i);
+	EACH_SITE (site) {
+		json_t *old, *new;
 
-			if (controller->is_informed && may_hold_delivery(site, i, &receipt) &&
-			    is_labelled_ready(stored_json_parse(write.value), i) &&
-			    !is_labelled_ready(hub_json(FLEET_OBJECTS SITE_CARDS, site->name), i))
-				world_fail("F8", "%s becomes ready for %s while it holds changes",
-					   site->name, placement_names[i]);
-		}
+		if (!slice_is(write.key, site->name))
+			continue;
+		old = hub_json(FLEET_OBJECTS SITE_CARDS, site->name);
+		new = stored_json_parse(write.value);
+		for (int i = 0; i < PLACEMENTS; i++)
+			check_state(controller, site, i, state_label(old, i), state_label(new, i));
+		json_decref(old);
+		json_decref(new);
+	}
 }
 
 /* The controller copies statuses to the fleet's objects, and finishes their deletions. */
@@ -155,6 +191,8 @@ void invariants_check_idle(const struct sim_controller *controller)
 {
 	static int64_t checked_head;
 
+	readiness_note_idle(controller);
+	rollbacks_note_idle(controller);
 	if (checked_head == store_head(world.hub.store))
 		return;
 	checked_head = store_head(world.hub.store);
@@ -314,11 +352,14 @@ void invariants_note_move(void)
 void invariants_note_lost_receipt(const struct sim_site *site)
 {
 	histories[site->index].has_lost_receipt = true;
+	rollbacks_forget(site);
 }
 
 void invariants_note_restore(const struct sim_site *restored)
 {
 	local_changes_forget_site(restored);
+	if (!restored)
+		readiness_note_hub_restore();
 	EACH_SITE (site) {
 		struct site_history *history = &histories[site->index];
 
@@ -326,6 +367,7 @@ void invariants_note_restore(const struct sim_site *restored)
 			continue;
 		/* A receipt with an earlier release or an earlier request may come back. */
 		history->was_restored = true;
+		rollbacks_forget(site);
 		invariants_note_approval(site); /* So may an earlier check for held changes. */
 		history->has_lost_receipt |= !restored;
 		memset(history->release, 0, sizeof(history->release));

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #define MAGIC_BYTES 4
+#define RELEASE_ANNOTATION "meta.helm.sh/release-name"
 #define NOTHING BYTES_LITERAL("")
 
 enum { METADATA = 1, SPEC = 2, DATA = 2, STATUS = 3 };
@@ -16,14 +17,14 @@ enum { METADATA_MANAGERS = 17 };
 const struct catalog_entry catalog[OBJECTS] = {
 	{"namespaces/shop", SIM_NAMESPACE, 0, false, false},
 	{"secrets/shop/pins", SIM_CONFIG_MAP, 0, false, false}, /* Its data has the same layout. */
-	{"configmaps/shop/settings", SIM_CONFIG_MAP, 0, false, false},
+	[SETTINGS] = {"configmaps/shop/settings", SIM_CONFIG_MAP, 0, false, false},
 	{"configmaps/shop/guarded", SIM_CONFIG_MAP, 0, true, false},
 	{"configmaps/shop/common", SIM_CONFIG_MAP, 0, false, true},
-	{"deployments/shop/web", SIM_DEPLOYMENT, 0, false, false},
-	{"deployments/shop/api", SIM_DEPLOYMENT, 0, false, false},
+	[WEB] = {"deployments/shop/web", SIM_DEPLOYMENT, 0, false, false},
+	[DATABASE] = {"deployments/shop/db", SIM_DEPLOYMENT, 0, false, false},
 	{"namespaces/till", SIM_NAMESPACE, 1, false, false},
 	{"configmaps/till/settings", SIM_CONFIG_MAP, 1, false, false},
-	{"deployments/till/app", SIM_DEPLOYMENT, 1, false, false},
+	[TILL] = {"deployments/till/app", SIM_DEPLOYMENT, 1, false, false},
 };
 
 const char *const placement_names[PLACEMENTS] = {"shop", "till"};
@@ -119,6 +120,7 @@ struct sim_object object_decode(int index, struct bytes value)
 	object.generation = number_in(metadata, METADATA_GENERATION);
 	object.is_terminating = part(metadata, METADATA_DELETED).size;
 	object.is_moved = entry_in(metadata, METADATA_LABELS, PLACEMENT_LABEL).size;
+	object.is_of_chart = entry_in(metadata, METADATA_ANNOTATIONS, RELEASE_ANNOTATION).size;
 	object.is_site_owned =
 		entry_in(metadata, METADATA_ANNOTATIONS, RULES_OWNER_ANNOTATION).size;
 	if (catalog[index].kind == SIM_DEPLOYMENT) {
@@ -193,10 +195,17 @@ static struct bytes optional_entry(struct workspace *work, uint32_t number, cons
 	return value ? stored_map_entry(work, number, name, bytes_of_string(value)) : NOTHING;
 }
 
+static struct bytes claim_volume(struct workspace *work)
+{
+	struct bytes source = workspace_field(work, 10, text(work, 1, "data"));
+
+	return WORKSPACE_JOIN(work, text(work, 1, "data"), workspace_field(work, 2, source));
+}
+
 static struct bytes content_of(struct workspace *work, int index, const struct sim_object *object)
 {
 	const int *fields = object->fields;
-	struct bytes first = workspace_format(work, VALUE_FORMAT, fields[0]), container;
+	struct bytes first = workspace_format(work, VALUE_FORMAT, fields[0]), pod;
 
 	if (catalog[index].kind == SIM_NAMESPACE)
 		return workspace_field(work, SPEC, text(work, 1, "kubernetes"));
@@ -205,17 +214,18 @@ static struct bytes content_of(struct workspace *work, int index, const struct s
 			work, stored_map_entry(work, DATA, "a", first),
 			stored_map_entry(work, DATA, "b",
 					 workspace_format(work, VALUE_FORMAT, fields[1])));
-	container = WORKSPACE_JOIN(work, text(work, 1, "app"), workspace_field(work, 2, first));
+	pod = workspace_field(
+		work, 2,
+		WORKSPACE_JOIN(work, text(work, 1, "app"), workspace_field(work, 2, first)));
+	if (index == DATABASE)
+		pod = WORKSPACE_JOIN(work, workspace_field(work, 1, claim_volume(work)), pod);
 	return workspace_field(
 		work, SPEC,
-		WORKSPACE_JOIN(
-			work, workspace_number(work, 1, fields[1]),
-			workspace_field(
-				work, 2,
-				optional_entry(work, 1, "app", object->selector ? "app1" : "app")),
-			workspace_field(
-				work, 3,
-				workspace_field(work, 2, workspace_field(work, 2, container)))));
+		WORKSPACE_JOIN(work, workspace_number(work, 1, fields[1]),
+			       workspace_field(work, 2,
+					       optional_entry(work, 1, "app",
+							      object->selector ? "app1" : "app")),
+			       workspace_field(work, 3, workspace_field(work, 2, pod))));
 }
 
 static struct bytes create(struct workspace *work, int index, const char *uid, int64_t now_ms)
@@ -259,9 +269,13 @@ struct bytes object_encode(struct workspace *work, int index, struct bytes old,
 	metadata = with(work, metadata, METADATA_LABELS,
 			optional_entry(work, METADATA_LABELS, PLACEMENT_LABEL,
 				       object->is_moved ? other : NULL));
-	metadata = with(work, metadata, METADATA_ANNOTATIONS,
-			optional_entry(work, METADATA_ANNOTATIONS, RULES_OWNER_ANNOTATION,
-				       object->is_site_owned ? "site" : NULL));
+	metadata = with(
+		work, metadata, METADATA_ANNOTATIONS,
+		WORKSPACE_JOIN(work,
+			       optional_entry(work, METADATA_ANNOTATIONS, RULES_OWNER_ANNOTATION,
+					      object->is_site_owned ? "site" : NULL),
+			       optional_entry(work, METADATA_ANNOTATIONS, RELEASE_ANNOTATION,
+					      object->is_of_chart ? "app" : NULL)));
 	metadata = with_manager(work, metadata, manager, now_ms);
 	body = with(work, body, METADATA, workspace_field(work, METADATA, metadata));
 	return with_body(work, value, with(work, body, SPEC, content_of(work, index, object)));

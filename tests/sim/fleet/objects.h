@@ -19,6 +19,7 @@ enum {
 	IMAGE_FAILS = 7,	  /* The Deployment reports a failure. */
 	IMAGE_HANGS = 8,	  /* The Deployment never becomes ready. */
 	IMAGE_CUTS_LINK = 9,	  /* The site loses its network. */
+	IMAGE_CRASHES = 10,	  /* The Deployment is ready only half of the time. */
 	FIRST_LOCAL_VALUE = 1000, /* Each local edit has a value of its own. */
 };
 
@@ -32,6 +33,14 @@ struct catalog_entry {
 	bool is_movable; /* The operator may label it for the other Placement. */
 };
 
+/* Indexes in the catalog.  The database mounts a claim, and the settings have a chart's version. */
+enum { SETTINGS = 2, WEB = 5, DATABASE = 6, TILL = 9 };
+
+static inline int main_workload(int placement)
+{
+	return placement ? TILL : WEB;
+}
+
 extern const struct catalog_entry catalog[OBJECTS];
 extern const char *const placement_names[PLACEMENTS];
 
@@ -42,6 +51,7 @@ struct sim_object {
 	bool is_terminating;
 	bool is_site_owned; /* by the annotation */
 	bool is_moved;	    /* by the label */
+	bool is_of_chart;
 	char uid[40];
 	int fields[FIELDS];
 	int selector; /* of a Deployment; no update can change it */

@@ -6,6 +6,8 @@
 #include "tests/sim/fleet/controllers.h"
 #include "tests/sim/fleet/invariants.h"
 #include "tests/sim/fleet/servers.h"
+#include "tests/sim/fleet/stages.h"
+#include "tests/sim/fleet/windows.h"
 
 #include <stdio.h>
 
@@ -14,15 +16,24 @@ struct sim_object fleet_object(int index)
 	return end_object(&(struct link_end){.server = &world.hub, .prefix = FLEET_OBJECTS}, index);
 }
 
+struct sim_job fleet_job(enum sim_job_kind kind)
+{
+	return job_decode(hub_json(FLEET_OBJECTS, job_keys[kind]));
+}
+
 json_t *hub_json(const char *prefix, const char *name)
 {
-	struct workspace work;
-	json_t *json;
+	return server_json(&world.hub, prefix, name);
+}
 
-	workspace_init(&work);
-	json = stored_json_parse(server_get(&work, &world.hub, prefix, name).value);
-	workspace_fini(&work);
-	return json;
+const char *state_label(const json_t *site, int placement)
+{
+	const char *state;
+	char label[64];
+
+	snprintf(label, sizeof(label), PLACEMENT_STATE_LABEL "%s", placement_names[placement]);
+	state = json_string_value(json_object_get(object_json_at(site, "metadata.labels"), label));
+	return state ? state : "unlabelled";
 }
 
 struct rollout hub_rollout(int placement)
@@ -72,6 +83,8 @@ void operator_write_object(int index, struct sim_object object)
 
 void operator_apply_manifests(int placement)
 {
+	bool is_of_chart = world.has_helm && !placement;
+
 	for (int i = 0; i < OBJECTS; i++) {
 		struct sim_object object = fleet_object(i);
 		int value = catalog[i].kind != SIM_NAMESPACE;
@@ -81,8 +94,10 @@ void operator_apply_manifests(int placement)
 		if (object.is_terminating)
 			return;
 		if (!object.exists)
-			object = (struct sim_object){.exists = true, .fields = {value, value}};
-		else if (object.fields[0] >= IMAGE_FAILS)
+			object = (struct sim_object){.exists = true,
+						     .is_of_chart = is_of_chart && value,
+						     .fields = {value, value}};
+		else if (object.fields[0] >= IMAGE_FAILS && !is_of_chart)
 			object.fields[0] = 1;
 		else
 			continue;
@@ -91,18 +106,6 @@ void operator_apply_manifests(int placement)
 }
 
 /* --- Placements and Sites --------------------------------------------------------------------- */
-
-/* Takes over the reference.  NULL deletes the key. */
-static void put_json(const char *prefix, const char *name, json_t *json)
-{
-	struct workspace work;
-
-	workspace_init(&work);
-	server_put(&world.hub, workspace_format(&work, "%s%s", prefix, name),
-		   json ? stored_json_print(&work, json) : BYTES_LITERAL(""));
-	workspace_fini(&work);
-	json_decref(json);
-}
 
 static json_t *make_stage(const char *name, const struct placement_model *model)
 {
@@ -133,9 +136,9 @@ static json_t *make_spec(const struct placement_model *model)
 	}
 	json_array_append_new(stages, last);
 	return json_pack(
-		"{so* so so sb ss so}", "images",
-		model->has_images ? json_pack("{ss}", "deadline", "1m") : NULL, "siteSelector",
-		selector, "stages", stages, "paused", model->is_paused, "existing",
+		"{ss* so* so so sb ss so}", "onFailure", model->rolls_back ? "RollBack" : NULL,
+		"images", model->has_images ? json_pack("{ss}", "deadline", "1m") : NULL,
+		"siteSelector", selector, "stages", stages, "paused", model->is_paused, "existing",
 		model->replaces_existing ? "Replace" : "Block", "progressDeadline",
 		model->is_invalid ? json_string("soon") : json_sprintf("%ds", DEADLINE_MS / 1000));
 }
@@ -163,7 +166,7 @@ void operator_write_placement(int placement, struct placement_model model)
 				   JSON_COMPACT);
 		world_trace("  fleet: Placement %s %s", name, text);
 	}
-	put_json(FLEET_OBJECTS PLACEMENT_KEYS, name, object);
+	server_put_json(&world.hub, FLEET_OBJECTS PLACEMENT_KEYS, name, object);
 	json_decref(old);
 }
 
@@ -182,13 +185,14 @@ void operator_write_site(const struct sim_site *site, struct site_model model)
 	old = hub_json(FLEET_OBJECTS SITE_CARDS, site->name);
 	labels = old ? json_incref(object_json_at(old, "metadata.labels")) : json_object();
 	json_object_update_new(labels, json_pack("{ss ss}", "type", type, "ring", ring));
-	put_json(FLEET_OBJECTS SITE_CARDS, site->name,
-		 json_pack("{ss ss s{ss so s{so}} s{ss sI s[{ss ss}]}}", "apiVersion",
-			   "kedge.dev/v1alpha1", "kind", "Site", "metadata", "name", site->name,
-			   "labels", labels, "annotations", "values.kedge.dev/CITY",
-			   json_sprintf("%d", model.city), "status", "state", state, "heldAtSite",
-			   (json_int_t)model.held, "conditions", "type", "Healthy", "status",
-			   site->is_old_release ? "Unknown" : "True"));
+	server_put_json(&world.hub, FLEET_OBJECTS SITE_CARDS, site->name,
+			json_pack("{ss ss s{ss so s{so* so}} s{ss sI s[{ss ss}]}}", "apiVersion",
+				  "kedge.dev/v1alpha1", "kind", "Site", "metadata", "name",
+				  site->name, "labels", labels, "annotations", WINDOW_ANNOTATION,
+				  windows_annotation(model.window), "values.kedge.dev/CITY",
+				  json_sprintf("%d", model.city), "status", "state", state,
+				  "heldAtSite", (json_int_t)model.held, "conditions", "type",
+				  "Healthy", "status", site->is_old_release ? "Unknown" : "True"));
 	json_decref(old);
 }
 
@@ -208,6 +212,34 @@ void operator_approve(int placement)
 			TEXT_SET(world.model.approved_removals[placement], rollout.pending);
 		else
 			world.model.is_stage_approved[placement] = true;
+	}
+	fleet_controller_free(command);
+}
+
+void operator_approve_now(int placement)
+{
+	struct fleet_controller *command = controllers_new_command("");
+	char message[FLEET_MESSAGE_BYTES];
+
+	if (fleet_approve(command, placement_names[placement], NULL, APPROVE_NOW, message)) {
+		world_trace("  approve %s --now: %s", placement_names[placement], message);
+		if (sscanf(message, "Revision %10s", world.model.urgent[placement]) != 1)
+			world_fail("F13", "the approval names no revision: %s", message);
+	}
+	fleet_controller_free(command);
+}
+
+void operator_skip_away(int placement)
+{
+	struct fleet_controller *command = controllers_new_command("");
+	char message[FLEET_MESSAGE_BYTES];
+
+	if (fleet_approve(command, placement_names[placement], NULL, APPROVE_SKIP_AWAY, message)) {
+		world_trace("  approve %s --skip-away: %s", placement_names[placement], message);
+		count_path(PATH_SKIP);
+		for (int i = 0; i < 3; i++)
+			world.model.skips_away[placement][i] |=
+				strstr(message, stage_names[i]) != NULL;
 	}
 	fleet_controller_free(command);
 }

@@ -6,8 +6,11 @@
 #include "tests/sim/fleet/world.h"
 
 struct sim_object fleet_object(int index);
+struct sim_job fleet_job(enum sim_job_kind kind);
 /* The parsed value of a key at the hub, or NULL.  The caller releases it. */
 json_t *hub_json(const char *prefix, const char *name);
+/* The state in the labels of a Site object. */
+const char *state_label(const json_t *site, int placement);
 struct rollout hub_rollout(int placement);
 
 /* Creates, updates or deletes the object, according to `exists`. */
@@ -19,6 +22,8 @@ void operator_write_site(const struct sim_site *site, struct site_model model);
 
 /* These run `kedge fleet approve`, `reset` and `remove`. */
 void operator_approve(int placement);
+void operator_approve_now(int placement);
+void operator_skip_away(int placement);
 void operator_request(int placement, const struct sim_site *site, enum receipt_request request);
 
 /* Writes the object as an apiserver does, and gives a new one a UID. */

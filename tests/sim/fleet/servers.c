@@ -403,6 +403,28 @@ void server_put(struct server *server, struct bytes key, struct bytes value)
 						 .delete_count = !value.size});
 }
 
+json_t *server_json(const struct server *server, const char *prefix, const char *name)
+{
+	struct workspace work;
+	json_t *json;
+
+	workspace_init(&work);
+	json = stored_json_parse(server_get(&work, server, prefix, name).value);
+	workspace_fini(&work);
+	return json;
+}
+
+void server_put_json(struct server *server, const char *prefix, const char *name, json_t *json)
+{
+	struct workspace work;
+
+	workspace_init(&work);
+	server_put(server, workspace_format(&work, "%s%s", prefix, name),
+		   json ? stored_json_print(&work, json) : BYTES_LITERAL(""));
+	workspace_fini(&work);
+	json_decref(json);
+}
+
 struct sim_object end_object(const struct link_end *end, int index)
 {
 	struct sim_object object;

@@ -20,6 +20,10 @@ struct kv server_get(struct workspace *work, const struct server *server, const 
 		     const char *key);
 /* An empty value deletes the key. */
 void server_put(struct server *server, struct bytes key, struct bytes value);
+/* The parsed value, or NULL.  The caller releases it. */
+json_t *server_json(const struct server *server, const char *prefix, const char *name);
+/* Takes over the reference.  NULL deletes the key. */
+void server_put_json(struct server *server, const char *prefix, const char *name, json_t *json);
 /* Returns the revision, or 0 if a condition was false. */
 int64_t server_commit(struct server *server, const struct etcd_txn *txn);
 /* Whether a sync conflict of the object, or the conflict journal, contains the text. */

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/fleet/sites.h"
 
+#include "tests/sim/fleet/helm.h"
+#include "tests/sim/fleet/history.h"
 #include "tests/sim/fleet/invariants.h"
 #include "tests/sim/fleet/local_changes.h"
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/servers.h"
+
+#define CRASH_MS 5000 /* A crashing Pod runs and waits for so long in turn. */
 
 static void write_status(struct sim_site *site, const char *prefix, const char *key,
 			 enum sim_health health)
@@ -18,13 +22,21 @@ static void write_status(struct sim_site *site, const char *prefix, const char *
 	workspace_fini(&work);
 }
 
+static enum sim_health health_of(const struct sim_site *site, int index, int image)
+{
+	if (image == IMAGE_FAILS)
+		return HEALTH_FAILED;
+	if (image == IMAGE_HANGS || (image == IMAGE_CRASHES && world.now_ms / CRASH_MS % 2) ||
+	    (index != DATABASE && world.now_ms < site->pods_ready_ms))
+		return HEALTH_PROGRESSING;
+	return HEALTH_READY;
+}
+
 /* Returns whether the object needs another turn. */
 static bool reconcile_object(struct sim_site *site, int index)
 {
 	struct sim_object object = end_object(&site->edge, index);
-	enum sim_health health = object.fields[0] == IMAGE_FAILS   ? HEALTH_FAILED
-				 : object.fields[0] == IMAGE_HANGS ? HEALTH_PROGRESSING
-								   : HEALTH_READY;
+	enum sim_health health = health_of(site, index, object.fields[0]);
 
 	if (object.is_terminating) {
 		if (one_in(3))
@@ -32,15 +44,19 @@ static bool reconcile_object(struct sim_site *site, int index)
 					(struct sim_object){0});
 		return true;
 	}
-	if (!object.exists || catalog[index].kind != SIM_DEPLOYMENT ||
-	    (object.observed == object.generation && object.health == health))
+	if (!object.exists || catalog[index].kind != SIM_DEPLOYMENT)
 		return false;
+	if (object.observed == object.generation && object.health == health)
+		return object.fields[0] == IMAGE_CRASHES || world.now_ms < site->pods_ready_ms;
 	if (object.fields[0] == IMAGE_CUTS_LINK && world.has_faults && !site->is_cut) {
 		world_trace("    the new image cuts %s off", site->name);
 		site->is_cut = true;
 	}
-	write_status(site, site->edge.prefix, catalog[index].key,
-		     one_in(3) ? HEALTH_PROGRESSING : health);
+	if (one_in(3))
+		health = HEALTH_PROGRESSING;
+	world_trace("    %s: %s is %sready", site->name, catalog[index].key,
+		    health == HEALTH_READY ? "" : "not ");
+	write_status(site, site->edge.prefix, catalog[index].key, health);
 	return true;
 }
 
@@ -62,6 +78,8 @@ void site_reconcile(struct sim_site *site)
 	}
 	for (int i = 0; i < OBJECTS; i++)
 		is_busy |= reconcile_object(site, i);
+	if (world.has_helm)
+		is_busy |= helm_run_site(site);
 	site->reconciled = is_busy ? 0 : store_head(site->server.store);
 }
 
@@ -86,12 +104,14 @@ void site_edit(struct sim_site *site, int index, bool may_create)
 	int field = below(FIELDS);
 
 	if (catalog[index].kind == SIM_NAMESPACE || object.is_terminating ||
-	    (!object.exists && !may_create))
+	    (!object.exists && !may_create) || (world.has_helm && index == SETTINGS))
 		return;
 	if (!object.exists) {
 		object = (struct sim_object){.exists = true, .fields = {1, 1}};
 		invariants_note_takeover(site, index);
 	}
+	if (catalog[index].kind == SIM_DEPLOYMENT)
+		histories[site->index].edited_ms = world.now_ms;
 	local_change_forget(object.fields[field]);
 	object.fields[field] = local_change_new(site, index, field);
 	world_trace("  %s: %s = %d,%d", site->name, catalog[index].key, object.fields[0],
@@ -144,6 +164,7 @@ void site_set_version(struct sim_site *site, int minor)
 	struct workspace work;
 
 	world_trace("  %s runs Kubernetes 1.%d", site->name, minor);
+	site->minor = minor;
 	workspace_init(&work);
 	server_put(&site->server, BYTES_LITERAL("/registry/minions/node"),
 		   object_node(&work, minor));

@@ -9,11 +9,18 @@
 
 struct stage_truth {
 	int selected, ready, progressing, failed;
+	int recovering; /* They have been ready, and the deadline of their delivery has not passed. */
+	int rolled_back;
+	int ahead;		  /* of a restored hub */
+	int absent, ready_absent; /* what --skip-away may leave out */
 };
+
+extern const char *const stage_names[3]; /* by stage_slot() */
 
 int stage_of(const struct sim_site *site, int placement);
 /* Stages keep their records by name. */
 int stage_slot(int placement, int stage);
+bool stage_soaks(int placement, int stage);
 const char *passed_revision(const struct rollout *rollout, int placement, int stage);
 enum sim_health health_in_twin(const struct sim_site *site, const char *revision);
 bool may_hold_delivery(const struct sim_site *site, int placement, const struct receipt *receipt);

@@ -2,10 +2,13 @@
 #include "tests/sim/fleet/steps.h"
 
 #include "tests/sim/fleet/controllers.h"
+#include "tests/sim/fleet/helm.h"
 #include "tests/sim/fleet/invariants.h"
 #include "tests/sim/fleet/operator.h"
+#include "tests/sim/fleet/recovery.h"
 #include "tests/sim/fleet/servers.h"
 #include "tests/sim/fleet/sites.h"
+#include "tests/sim/fleet/windows.h"
 
 static struct sim_site *some_site(void)
 {
@@ -20,25 +23,28 @@ static int some_placement(void)
 
 /* --- the operator ----------------------------------------------------------------------------- */
 
-static void change_object(void)
+static void change_object_at(int index)
 {
-	int index = below(OBJECTS);
 	struct sim_object object = fleet_object(index);
 
-	if (!object.exists || catalog[index].kind == SIM_NAMESPACE)
+	if (!object.exists || catalog[index].kind == SIM_NAMESPACE || object.is_of_chart)
 		return;
 	object.fields[below(FIELDS)] = 1 + below(GOOD_VALUES);
 	operator_write_object(index, object);
 }
 
+static void change_object(void)
+{
+	change_object_at(below(OBJECTS));
+}
+
 static void set_bad_image(void)
 {
-	int index = object_index(bytes_of_string(some_placement() ? "deployments/till/app"
-								  : "deployments/shop/web"));
+	int index = main_workload(some_placement());
 	struct sim_object object = fleet_object(index);
 
-	object.fields[0] = IMAGE_FAILS + below(3);
-	if (object.exists)
+	object.fields[0] = IMAGE_FAILS + below(world.is_unattended ? 4 : 3);
+	if (object.exists && !object.is_of_chart)
 		operator_write_object(index, object);
 }
 
@@ -104,6 +110,8 @@ static struct placement_model some_spec(void)
 	model.max_failed = one_in(4);
 	model.min_ready_percent = one_in(4) ? 100 : 50;
 	model.has_images = world.has_kubelets && !one_in(4);
+	model.rolls_back = world.is_unattended && !one_in(4);
+	model.soaks |= world.is_unattended && one_in(3);
 	return model;
 }
 
@@ -203,6 +211,70 @@ static void unselect_and_remove(void)
 	/* The operator has a change of mind. */
 	model.is_shop = true;
 	operator_write_site(site, model);
+}
+
+/* --- unattended rollouts ---------------------------------------------------------------------- */
+
+static void change_window(void)
+{
+	struct sim_site *site = some_site();
+	struct site_model model = world.model.sites[site->index];
+
+	model.window = windows_choose();
+	world_trace("  %s gets a window of kind %d", site->name, model.window.kind);
+	operator_write_site(site, model);
+}
+
+/* Half of the time, the window is about to close. */
+static void wait_for_window(void)
+{
+	const struct sim_site *site = some_site();
+	int64_t ms = windows_wait_ms(site);
+
+	if (ms && one_in(2))
+		ms += world.model.sites[site->index].window.minutes * 60000 - below(8000);
+	world_tick(ms);
+}
+
+static void approve_now(void)
+{
+	operator_approve_now(some_placement());
+}
+
+static void skip_away(void)
+{
+	for (int i = 0; i < PLACEMENTS; i++)
+		operator_skip_away(i);
+}
+
+static void replace_pods(void)
+{
+	struct sim_site *site = some_site();
+
+	world_trace("  %s replaces Pods", site->name);
+	site->pods_ready_ms = world.now_ms + below(one_in(4) ? 3 * DEADLINE_MS : SOAK_MS);
+	site->reconciled = 0;
+}
+
+static void wait_calmly(void)
+{
+	world_pass_calmly(one_in(4) ? 40 : 8);
+}
+
+/* A rollback needs a good release, a bad one, and time. */
+static void release_good_and_bad(void)
+{
+	for (int i = 0; i < PLACEMENTS; i++)
+		operator_apply_manifests(i);
+	world_pass_calmly(8);
+	set_bad_image();
+	wait_calmly();
+}
+
+static void upgrade_chart(void)
+{
+	world.is_loss_unnoticed = false;
+	helm_publish();
 }
 
 /* --- people at the sites ---------------------------------------------------------------------- */
@@ -310,19 +382,48 @@ static void restart_server(void)
 
 static void back_up_or_restore_hub(void)
 {
-	if (!world.hub.backup || one_in(3)) {
-		world_trace("  the hub is backed up");
-		server_back_up(&world.hub);
-		world.backup_model = world.model;
-		return;
+	if (!world.hub.backup || one_in(3))
+		recovery_back_up_hub();
+	else
+		recovery_restore_hub();
+}
+
+/* The backup has answers that are still fresh after the restore, although a release lies between. */
+static void lose_one_release(void)
+{
+	change_object_at(TILL);
+	for (int i = 0; i < 3; i++)
+		world_tick(1000);
+	servers_sync();
+	EACH_SITE (site)
+		site_reconcile(site);
+	servers_sync();
+	recovery_back_up_hub();
+	change_object_at(TILL);
+	for (int i = 0; i < 10; i++)
+		world_tick(1000);
+	EACH_SITE (site)
+		site->is_stalled |= one_in(2);
+	recovery_restore_hub();
+}
+
+static void lose_upgrades(void)
+{
+	recovery_back_up_hub();
+	for (int upgrades = 1 + below(2); upgrades; upgrades--) {
+		upgrade_chart();
+		for (int ticks = below(60); ticks && !helm_is_done(); ticks--) {
+			world_tick(2000);
+			operator_approve(0);
+		}
+		world_pass_calmly(below(8));
 	}
-	world_trace("  the hub is restored");
-	count_path(PATH_HUB_RESTORE);
-	server_restore(&world.hub, false);
-	world.model = world.backup_model;
-	invariants_note_restore(NULL);
-	for (int i = 0; i < CONTROLLERS; i++)
-		world.controllers[i].has_gap = true;
+	recovery_restore_hub();
+}
+
+static void recover(void)
+{
+	recovery_run_command(some_placement());
 }
 
 static void back_up_or_restore_site(void)
@@ -348,38 +449,54 @@ static void back_up_or_restore_site(void)
 
 /* --- choosing steps --------------------------------------------------------------------------- */
 
+/* In runs with Helm, no step destroys the data of a site, so each hook must run exactly once. */
+enum step_runs { ALL_RUNS, UNATTENDED, WITH_HELM, WITHOUT_HELM };
+
 /* A run leaves out each optional kind half of the time, so that the others reach deeper states. */
 static const struct {
 	void (*take)(void);
 	int weight;
 	bool is_optional;
+	enum step_runs runs;
 } kinds[] = {
-	{change_object, 14, false},
-	{apply_manifests, 4, false},
-	{approve, 6, false},
-	{repair_placements, 4, false},
-	{repair_site, 10, false},
-	{repair_hub, 5, false},
-	{edit_locally, 6, false},
-	{relabel_some_site, 6, false},
-	{break_site, 5, false},
-	{set_bad_image, 3, true},
-	{delete_object, 4, true},
-	{delete_everything, 1, true},
-	{move_object, 4, true},
-	{change_spec, 2, true},
-	{break_some_placement, 2, true},
-	{reset_site, 2, true},
-	{remove_from_sites, 4, true},
-	{unselect_and_remove, 2, true},
-	{take_over_locally, 3, true},
-	{delete_receipt, 1, true},
-	{change_version, 2, true},
-	{fill_hub, 1, true},
-	{disturb_controller, 4, true},
-	{restart_server, 1, true},
-	{back_up_or_restore_hub, 3, true},
-	{back_up_or_restore_site, 4, true},
+	{change_object, 14, false, ALL_RUNS},
+	{apply_manifests, 4, false, ALL_RUNS},
+	{approve, 6, false, ALL_RUNS},
+	{repair_placements, 4, false, ALL_RUNS},
+	{repair_site, 10, false, ALL_RUNS},
+	{repair_hub, 5, false, ALL_RUNS},
+	{edit_locally, 6, false, ALL_RUNS},
+	{relabel_some_site, 6, false, ALL_RUNS},
+	{break_site, 5, false, ALL_RUNS},
+	{set_bad_image, 3, true, ALL_RUNS},
+	{delete_object, 4, true, WITHOUT_HELM},
+	{delete_everything, 1, true, WITHOUT_HELM},
+	{move_object, 4, true, WITHOUT_HELM},
+	{change_spec, 2, true, ALL_RUNS},
+	{break_some_placement, 2, true, ALL_RUNS},
+	{reset_site, 2, true, ALL_RUNS},
+	{remove_from_sites, 4, true, WITHOUT_HELM},
+	{unselect_and_remove, 2, true, WITHOUT_HELM},
+	{take_over_locally, 3, true, WITHOUT_HELM},
+	{delete_receipt, 1, true, WITHOUT_HELM},
+	{change_version, 2, true, ALL_RUNS},
+	{fill_hub, 1, true, ALL_RUNS},
+	{disturb_controller, 4, true, ALL_RUNS},
+	{restart_server, 1, true, ALL_RUNS},
+	{back_up_or_restore_hub, 3, true, ALL_RUNS},
+	{back_up_or_restore_site, 4, true, WITHOUT_HELM},
+	{change_window, 6, true, UNATTENDED},
+	{wait_for_window, 4, false, UNATTENDED},
+	{approve_now, 2, true, UNATTENDED},
+	{skip_away, 5, true, UNATTENDED},
+	{replace_pods, 4, true, UNATTENDED},
+	{wait_calmly, 2, false, UNATTENDED},
+	{release_good_and_bad, 4, false, UNATTENDED},
+	{recover, 2, true, ALL_RUNS},
+	{lose_one_release, 1, true, WITH_HELM},
+	{lose_upgrades, 3, true, WITH_HELM},
+	{upgrade_chart, 12, false, WITH_HELM},
+	{wait_calmly, 3, false, WITH_HELM},
 };
 
 #define KINDS (sizeof(kinds) / sizeof(*kinds))
@@ -388,9 +505,12 @@ static int weights[KINDS], total_weight;
 
 void steps_begin(void)
 {
+	const bool applies[] = {true, world.is_unattended, world.has_helm, !world.has_helm};
+
 	for (size_t i = 0; i < KINDS; i++) {
 		weights[i] = kinds[i].is_optional && one_in(2) ? 0 : kinds[i].weight;
 		weights[i] *= kinds[i].is_optional && one_in(6) ? 4 : 1;
+		weights[i] *= applies[kinds[i].runs];
 		total_weight += weights[i];
 	}
 	EACH_SITE (site) {
@@ -404,6 +524,8 @@ void steps_begin(void)
 		operator_apply_manifests(i);
 		operator_write_placement(i, some_spec());
 	}
+	if (world.has_helm)
+		helm_begin();
 	controller_start(0);
 	if (one_in(2))
 		controller_start(1);

@@ -4,9 +4,11 @@
 #include "sync/rules/gates.h"
 #include "tests/sim/fleet/controllers.h"
 #include "tests/sim/fleet/convergence.h"
+#include "tests/sim/fleet/helm.h"
 #include "tests/sim/fleet/invariants.h"
 #include "tests/sim/fleet/kubelets.h"
 #include "tests/sim/fleet/operator.h"
+#include "tests/sim/fleet/rollbacks.h"
 #include "tests/sim/fleet/servers.h"
 #include "tests/sim/fleet/sites.h"
 #include "tests/sim/fleet/steps.h"
@@ -16,6 +18,7 @@
 #include <unistd.h>
 
 #define START_MS INT64_C(1790000000000)
+#define CALM_TICK_MS 4000
 #define LEAP_MS 600000 /* longer than any answer stays fresh */
 
 struct world world;
@@ -64,6 +67,7 @@ static void update_site_object(const struct sim_site *site)
 void world_tick(int64_t ms)
 {
 	world.now_ms += ms;
+	helm_run();
 	servers_tick();
 	servers_sync();
 	EACH_SITE (site) {
@@ -80,6 +84,18 @@ void world_tick(int64_t ms)
 	}
 	for (int i = 0; i < CONTROLLERS; i++)
 		controller_turn(&world.controllers[i]);
+	rollbacks_check_progress();
+}
+
+void world_pass_calmly(int ticks)
+{
+	bool had_faults = world.has_faults;
+
+	world_trace("  a calm time begins");
+	world.has_faults = false;
+	while (ticks-- > 0 || rollbacks_are_expected())
+		world_tick(CALM_TICK_MS);
+	world.has_faults = had_faults;
 }
 
 static int64_t monotonic_ns(void *context)
@@ -112,6 +128,8 @@ static void set_up(void)
 
 	world.rules = parse_rules("profile: twin");
 	world.has_kubelets = world.plan->seed % 3 == 1;
+	world.is_unattended = world.plan->seed % 2 == 0;
+	world.has_helm = world.plan->seed % 5 >= 3;
 	world.site_count = 3 + below(SITES_MAX - 2);
 	world.txn_objects_max = one_in(3) ? 0 : (size_t)(2 + below(4));
 	for (int i = 0; i < world.site_count; i++) {

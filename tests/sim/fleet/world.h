@@ -11,11 +11,13 @@
 #include "sync/fleet/records/rollout.h"
 #include "tests/sim/chance.h"
 #include "tests/sim/disk.h"
+#include "tests/sim/fleet/jobs.h"
 #include "tests/sim/fleet/objects.h"
 
 #define SITES_MAX 4
 #define CONTROLLERS 2
 #define STEPS 80
+#define RELEASES_MAX 256
 #define FLEET_MINOR 37
 #define DEADLINE_MS 60000
 #define SOAK_MS 10000
@@ -44,7 +46,18 @@
 	X(CRASH, "controller crashes") \
 	X(HELD, "held changes approved at a site") \
 	X(HELD_DELIVERY, "deliveries confirmed while changes were held") \
+	X(IN_WINDOW, "deliveries in a window") \
+	X(URGENT, "deliveries outside a window after approve --now") \
+	X(SKIP, "stages that were told to skip absent sites") \
+	X(RELAPSED, "failures of a site that had been ready") \
+	X(ROLLBACK, "rollbacks") \
+	X(EXPECTED, "rollbacks that had to happen") \
+	X(RETRY, "rejected releases that a reset tried again") \
+	X(JOB, "Jobs and hooks that ran") \
+	X(REPLAY, "deliveries of a missed hook") \
 	X(HUB_RESTORE, "restores of the hub") \
+	X(REPEATED, "sites whose lost release was repeated") \
+	X(DECIDED, "sites that a decision took off a lost release") \
 	X(SITE_RESTORE, "restores of a site")
 
 enum path {
@@ -111,8 +124,10 @@ struct sim_site {
 	bool is_stalled; /* Messages wait, and the hub does not notice. */
 	bool is_connected;
 	bool is_manager_down;
-	bool is_old_release;  /* It does not check its receipts, and reports an old count. */
-	int64_t counted_held; /* what it counted just after its last report */
+	int minor;	       /* of its Kubernetes */
+	int64_t pods_ready_ms; /* Until then, a Pod of each main workload is being replaced. */
+	bool is_old_release;   /* It does not check its receipts, and reports an old count. */
+	int64_t counted_held;  /* what it counted just after its last report */
 	struct held_reports reports;
 	int64_t reconciled; /* the head at which the controller manager had nothing to do */
 };
@@ -122,7 +137,7 @@ struct sim_site {
 enum selector { SELECT_ALL, SELECT_SHOPS, SELECT_NOTHING };
 
 struct placement_model {
-	bool exists, is_invalid, is_paused, replaces_existing, has_images;
+	bool exists, is_invalid, is_paused, replaces_existing, has_images, rolls_back;
 	bool has_stages; /* "canary" and "rest" */
 	bool soaks;	 /* the canary */
 	bool is_manual;	 /* the rest */
@@ -130,11 +145,25 @@ struct placement_model {
 	int max_concurrent, max_failed, min_ready_percent;
 };
 
+enum window_kind { ALWAYS, DAILY, NEVER, MISSPELLED };
+
+struct window_model {
+	enum window_kind kind;
+	int start; /* in minutes after midnight UTC */
+	int minutes;
+};
+
 struct site_model {
+	struct window_model window;
 	bool is_shop, is_canary;
 	int city; /* a value of the site */
 	bool is_away;
 	int64_t held;
+};
+
+struct release {
+	char name[REVISION_NAME_BYTES];
+	int64_t sequence;
 };
 
 /* The part of the simulator's knowledge that a restore of the hub sets back. */
@@ -143,9 +172,15 @@ struct hub_model {
 	struct site_model sites[SITES_MAX];
 	char approved_removals[PLACEMENTS][REVISION_NAME_BYTES];
 	bool is_stage_approved[PLACEMENTS];
+	int64_t decided_ms[PLACEMENTS]; /* by `kedge fleet recover` */
 	int64_t released_ms[PLACEMENTS];
 	int release[PLACEMENTS];	   /* the number of the current one */
 	int passed_release[PLACEMENTS][3]; /* by stage_slot() */
+	bool skips_away[PLACEMENTS][3];	   /* likewise */
+	char urgent[PLACEMENTS][REVISION_NAME_BYTES];
+	struct release releases[PLACEMENTS][RELEASES_MAX]; /* by their numbers */
+	int helm_version; /* the last one whose upgrade has finished */
+	int helm_phase;	  /* of the next upgrade */
 };
 
 /* --- controllers ------------------------------------------------------------------------------ */
@@ -182,8 +217,11 @@ struct world {
 	size_t txn_objects_max;
 	bool has_faults; /* of requests to the hub */
 	bool is_hub_full;
-	bool has_kubelets;     /* Only then do Placements have spec.images. */
-	int64_t last_fault_ms; /* when a request last failed or was disturbed */
+	bool has_kubelets;	/* Only then do Placements have spec.images. */
+	bool is_unattended;	/* Only then are there windows, rollbacks and relapses. */
+	bool has_helm;		/* Only Helm changes the first Placement's objects. */
+	bool is_loss_unnoticed; /* Nobody repeats the upgrades that a restore has lost. */
+	int64_t last_fault_ms;	/* when a request last failed or was disturbed */
 	int uids;
 };
 
@@ -211,6 +249,8 @@ static inline void count_path(enum path path)
 void world_run(const struct run_plan *plan, struct run_result *result);
 /* Lets time pass, and gives links, sites and controllers one turn. */
 void world_tick(int64_t ms);
+/* Lets time pass without failed requests, at least until the expected rollbacks have begun. */
+void world_pass_calmly(int ticks);
 void world_fail(const char *invariant, const char *format, ...)
 	__attribute__((format(printf, 2, 3), noreturn));
 void world_trace(const char *format, ...) __attribute__((format(printf, 1, 2)));

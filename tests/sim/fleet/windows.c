@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/windows.h"
+
+#include "tests/sim/fleet/readiness.h"
+
+#define MINUTE_MS 60000
+#define DAY_MINUTES 1440
+#define DAY_MS (DAY_MINUTES * MINUTE_MS)
+#define ZONE "Australia/Darwin" /* Midnight comes there in the middle of a run. */
+#define ZONE_MINUTES 570
+
+static bool find_offset(void *context, const char *zone, int64_t time_ms, int *ret_seconds)
+{
+	(void)context;
+	(void)time_ms;
+	*ret_seconds = ZONE_MINUTES * 60;
+	return !strcmp(zone, ZONE);
+}
+
+const struct time_zones windows_zones = {.offset = find_offset};
+
+struct window_model windows_choose(void)
+{
+	static const enum window_kind kinds[] = {ALWAYS, ALWAYS, ALWAYS, DAILY,	    DAILY,
+						 DAILY,	 DAILY,	 NEVER,	 MISSPELLED};
+	struct window_model window = {.kind = kinds[below(sizeof(kinds) / sizeof(*kinds))]};
+
+	window.start = (int)((world.now_ms / MINUTE_MS - 2 + below(5)) % DAY_MINUTES);
+	window.minutes = 1 + below(one_in(2) ? 3 : 20);
+	return window;
+}
+
+json_t *windows_annotation(struct window_model window)
+{
+	int from = (window.start + ZONE_MINUTES) % DAY_MINUTES;
+	int to = (from + window.minutes) % DAY_MINUTES;
+
+	if (window.kind == ALWAYS)
+		return NULL;
+	if (window.kind == NEVER)
+		return json_string("never");
+	return json_sprintf("%02d:%02d-%02d:%02d %s", from / 60, from % 60, to / 60, to % 60,
+			    window.kind == DAILY ? ZONE
+			    : window.minutes % 2 ? "Australia/Darvin"
+						 : "");
+}
+
+static int64_t wait_ms(struct window_model window, int64_t now_ms)
+{
+	int64_t age_ms = (now_ms - (int64_t)window.start * MINUTE_MS) % DAY_MS;
+
+	return window.kind != DAILY || age_ms / MINUTE_MS < window.minutes ? 0 : DAY_MS - age_ms;
+}
+
+int64_t windows_wait_ms(const struct sim_site *site)
+{
+	return wait_ms(world.model.sites[site->index].window, world.now_ms);
+}
+
+static bool has_application(const struct known_revision *revision)
+{
+	for (int i = 0; i < OBJECTS; i++)
+		if (revision->objects[i].exists && catalog[i].kind != SIM_NAMESPACE)
+			return true;
+	return false;
+}
+
+/* The operator has taken back a release with which the site is not well. */
+static bool is_revert(const struct delivery *delivery)
+{
+	return delivery->target != delivery->base &&
+	       delivery->target->was_ready_at[delivery->site->index] &&
+	       readiness_may_have_failed(delivery->site, delivery->placement);
+}
+
+/* Helm changes the application after its hook, and deletes a hook that has finished. */
+static bool finishes_upgrade(const struct delivery *delivery)
+{
+	if (delivery->target != delivery->base &&
+	    has_same_content(delivery->base, delivery->target) &&
+	    !starts_job(delivery->base, delivery->target))
+		return starts_job(delivery->target, delivery->base);
+	return delivery->base->jobs[MIGRATION].version > chart_version(delivery->base) &&
+	       world.now_ms - delivery->before.delivered_ms < DEADLINE_MS + CLOCK_SKEW_MS;
+}
+
+void windows_check_beginning(const struct delivery *delivery)
+{
+	struct window_model window = world.model.sites[delivery->site->index].window;
+	const char *urgent = world.model.urgent[delivery->placement];
+
+	/* A site that has begun to catch up on hooks goes on to the release that was due then. */
+	if (window.kind == ALWAYS || is_reset(delivery) ||
+	    (world.has_helm && delivery->before.notes.finishing == delivery->goal.sequence))
+		return;
+	if (window.kind == NEVER)
+		delivery_fail(delivery, "F13", "changes a frozen site", "");
+	if (delivery->is_rollback)
+		return;
+	if (window.kind == MISSPELLED)
+		delivery_fail(delivery, "F13", "ignores an invalid window", "");
+	if (!wait_ms(window, world.now_ms + delivery->controller->skew_ms))
+		count_path(PATH_IN_WINDOW);
+	else if (!strcmp(urgent, delivery->goal.name))
+		count_path(PATH_URGENT);
+	else if (has_application(delivery->base) && !is_revert(delivery) &&
+		 !finishes_upgrade(delivery))
+		delivery_fail(delivery, "F13", "begins outside the window", "");
+}
