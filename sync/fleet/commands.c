@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/commands.h"
 
-#include "sync/fleet/control/control.h"
+#include "sync/fleet/control/control_adoption.h"
 #include "sync/fleet/objects/object_kind.h"
 
 #include <stdlib.h>
@@ -13,6 +13,8 @@ static bool load(struct fleet_controller *controller, char *message)
 	message[0] = 0;
 	fleet_controller_reload(controller);
 	control_catch_up(controller);
+	if (controller->sites.count)
+		control_review_adoption(controller);
 	for (struct tracked_placement *placement = controller->placements; placement;
 	     placement = placement->next) {
 		control_survey(controller, placement);
@@ -326,10 +328,12 @@ static const char *add_skip(const struct tracked_placement *placement, struct ro
 		const json_t *shown = json_array_get(json_object_get(status, "stages"), i);
 		struct rollout_stage *stage = &rollout->stages[i];
 
-		if (stage->skips_away || !object_json_is(shown, "name", stage->name) ||
+		if ((stage->skips_away && (stage->trusts_silent || !stage->soak_since_ms)) ||
+		    !object_json_is(shown, "name", stage->name) ||
 		    !object_json_is(shown, "phase", stage_phase_names[STAGE_NEEDS_SITES]))
 			continue;
 		stage->skips_away = true;
+		stage->trusts_silent = stage->soak_since_ms != 0;
 		message_set(
 			message,
 			"Stage %s does not wait for disconnected or frozen sites with revision %s",

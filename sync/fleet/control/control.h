@@ -53,7 +53,8 @@ struct slot_rollback {
 
 struct slot_window {
 	int64_t judged_ms, delivery, sequence; /* The findings hold while these are unchanged. */
-	bool only_installs; /* The current revision continues a first installation. */
+	bool only_installs;  /* The current revision continues a first installation. */
+	bool starts_upgrade; /* It starts a pre-upgrade hook. */
 	bool is_missed;
 };
 
@@ -147,10 +148,11 @@ struct tracked_placement {
 	/* The Placement's objects at the fleet apiserver. */
 	int64_t changed_ms;
 	bool needs_survey;
-	bool is_adopting;   /* objects of a Helm release still lack their labels */
-	bool is_verified;   /* a scan since the last change has found no other change */
-	int64_t recheck_ms; /* when spec.recheck was read as Requested */
-	bool is_rechecked;  /* the quiet period has passed since then, and a scan has followed it */
+	bool is_adopting;	/* objects of a Helm release still lack their labels */
+	bool has_helm_given_up; /* on a hook that has not finished */
+	bool is_verified;	/* a scan since the last change has found no other change */
+	int64_t recheck_ms;	/* when spec.recheck was read as Requested */
+	bool is_rechecked; /* the quiet period has passed since then, and a scan has followed it */
 	char live[REVISION_NAME_BYTES];
 	size_t live_count;
 	bool has_orphaning; /* an orphaning deletion has not been recorded yet */

@@ -93,6 +93,8 @@ static bool plan_object(const struct helm_records *records, struct live_object *
 		control_find_placement(records->controller, bytes_of_string(home_of(member)));
 	if (!plan->placement && !member->has_label)
 		plan->placement = control_find_placement(records->controller, finding.namespace);
+	if (plan->placement)
+		plan->placement->has_helm_given_up |= finding.is_given_up;
 	member->warning.omission = plan_membership(member, plan);
 	if (member->warning.omission == OMISSION_UNPLACED && member->is_of_flux)
 		member->warning.omission = OMISSION_NONE;
@@ -186,7 +188,7 @@ static bool run_pass(struct fleet_controller *controller, size_t writes_max)
 	workspace_init(&work);
 	records = control_helm_records(controller, &work);
 	for (struct tracked_placement *each = controller->placements; each; each = each->next)
-		each->is_adopting = false;
+		each->is_adopting = each->has_helm_given_up = false;
 	CONTROL_EACH(&controller->objects, struct live_object, object)
 	{
 		if (!plan_object(&records, object, &plan))
@@ -205,6 +207,11 @@ static bool run_pass(struct fleet_controller *controller, size_t writes_max)
 	controller->has_failed |= work.failed;
 	workspace_fini(&work);
 	return has_plans;
+}
+
+void control_review_adoption(struct fleet_controller *controller)
+{
+	run_pass(controller, 0);
 }
 
 void control_adopt(struct fleet_controller *controller)

@@ -21,6 +21,8 @@ void control_doubt_adoption(struct fleet_controller *controller);
 /* Call it before `member` replaces what the object has. */
 void control_note_member(struct fleet_controller *controller, const struct live_object *object,
 			 const struct fleet_member *member);
+/* Only updates the findings, for a command. */
+void control_review_adoption(struct fleet_controller *controller);
 /* Writes what is outstanding, and updates `is_adopting` and the warning of each Placement. */
 void control_adopt(struct fleet_controller *controller);
 
@@ -39,6 +41,7 @@ struct helm_finding {
 	struct bytes annotation; /* that a hook lacks */
 	bool is_abandoned;	 /* an unfinished hook for which Helm no longer waits */
 	bool is_running;	 /* the operation that causes the two above is in progress */
+	bool is_given_up; /* an unfinished hook whose operation has failed, and is still the last */
 };
 
 struct helm_records control_helm_records(struct fleet_controller *controller,

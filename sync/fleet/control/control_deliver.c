@@ -124,7 +124,7 @@ static bool take_notes(const struct fleet_controller *controller, const struct s
 		return false;
 	has_news = control_note_stability(slot, ret_notes);
 	has_news |= control_note_arrival(slot, controller->now_ms, ret_notes);
-	if (slot->placement->spec.rolls_back)
+	if (slot->placement->spec.rolls_back && !control_is_soaking(slot, controller->now_ms))
 		has_news |= control_note_good(slot, controller->now_ms, ret_notes);
 	return has_news;
 }
@@ -398,8 +398,6 @@ static size_t plan_site(struct delivery_batch *batch, const struct site_view *vi
 		delivery.receipt.request = REQUEST_NONE;
 	if (action == ACTION_ASK && control_must_offer_fields(slot))
 		control_offer_fields(slot, &delivery.receipt);
-	if (action == ACTION_ASK && needs_delivery(controller, slot))
-		control_ask_in_window(slot, &delivery);
 	if (action == ACTION_RECORD)
 		is_planned = plan_record(controller, work, slot, &delivery, &plan);
 	else if (action == ACTION_ASK)

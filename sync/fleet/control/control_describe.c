@@ -34,7 +34,7 @@ static void describe_progress(const struct site_slot *slot, char *message)
 		return;
 	else if (slot->has_failed && slot->stability.relapses >= RELAPSES_MAX)
 		message_set(message,
-			    "The site has stopped being ready %d times during the soak time. Look "
+			    "The site has stopped being ready %d times in a row. Look "
 			    "for Pods that keep restarting",
 			    RELAPSES_MAX);
 	else if (has_failed)
@@ -86,8 +86,7 @@ static void describe_state(const struct site_slot *slot, char *ret_message)
 		message_set(ret_message,
 			    "The site is frozen, because its annotation " WINDOW_ANNOTATION
 			    " is never");
-	else if (slot->state == DELIVERY_BLOCKED && window->state == WINDOW_INVALID &&
-		 !slot->blocked)
+	else if (slot->state == DELIVERY_BLOCKED && !slot->blocked && !slot->images.is_pending)
 		ret_message[0] = 0;
 	else if (slot->state == DELIVERY_MODIFIED)
 		message_set(ret_message, "%.*s has a local change%s", BYTES_ARGS(key),

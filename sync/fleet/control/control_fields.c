@@ -106,6 +106,10 @@ void control_begin_round(struct fleet_controller *controller, struct workspace *
 	}
 	if (!stages || controller->dequeued < placement->barrier)
 		return;
+	/* `approve --now` covers an unfinished rollout, and the values that it has just followed. */
+	if (rollout_has_passed(&rollout, placement->spec.stage_count - 1) &&
+	    llabs(controller->now_ms - rollout.urgent_ms) > placement->spec.deadline_ms)
+		rollout.urgent[0] = 0;
 	rollout_begin_round(&placement->spec, &rollout, stages);
 	control_save_rollout(controller, placement, &rollout, &(struct txn_draft){.work = work});
 }

@@ -181,6 +181,7 @@ static struct helm_finding find_hook(const struct helm_records *records,
 		  (latest->operation == HELM_DELETE && operation != HELM_DELETE);
 	finding.namespace = object_key_namespace(record->key);
 	finding.is_abandoned = hook->is_unfinished && is_over;
+	finding.is_given_up = hook->is_unfinished && !is_over && latest->has_failed;
 	finding.is_running = latest->operation && (!is_over || finding.is_abandoned);
 	if (operation && !hook->operation)
 		finding.annotation =

@@ -7,8 +7,10 @@
 #include "sync/fleet/control/control_adoption.h"
 #include "sync/fleet/control/control_fields.h"
 #include "sync/fleet/control/control_removals.h"
+#include "sync/fleet/helm/hook_steps.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/objects/object_kind.h"
+#include "sync/fleet/plan/rollback.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -193,6 +195,21 @@ static bool continues_uninstall(const struct rollout *rollout, const struct remo
 	return continues;
 }
 
+/* Whether the next revision is a later step of the Helm upgrade that made the current one. */
+static bool continues_operation(const struct rollout *rollout, const struct removals *removals)
+{
+	const struct hook_log *log = &rollout->hooks;
+	const struct revision_object *hook = NULL;
+
+	if (log->count && hook_log_end(log) == rollout->sequence)
+		hook = revision_find_identity(removals->previous,
+					      log->runs[log->count - 1].identity);
+	return (hook && hook->facts.prepares_upgrade) ||
+	       (rollout->current[0] &&
+		hook_steps_differ_only_in_hooks(removals->previous, removals->next) &&
+		!rollback_find_preparation(removals->previous, removals->next));
+}
+
 static const char *release(struct fleet_controller *controller, struct tracked_placement *placement,
 			   struct removals *removals, struct txn_draft *draft)
 {
@@ -210,6 +227,8 @@ static const char *release(struct fleet_controller *controller, struct tracked_p
 		return "Collecting";
 	}
 	txn_draft_require(draft, key, header->mod_revision);
+	if (!strcmp(rollout.urgent, rollout.current) && continues_operation(&rollout, removals))
+		TEXT_SET(rollout.urgent, placement->live);
 	rollout_release(&rollout, placement->live);
 	/* After a restore of the hub, sites may have the next numbers of a counter. */
 	if (rollout.sequence < controller->now_ms)

@@ -254,6 +254,7 @@ static bool is_used(const struct tracked_placement *placement, const char *name,
 		    !strcmp(slot->receipt.applying, name) ||
 		    !strcmp(slot->receipt.notes.good, name) ||
 		    !strcmp(slot->receipt.notes.migrated, name) ||
+		    !strcmp(slot->receipt.notes.prepared, name) ||
 		    !strcmp(slot->rollback.revision, name) ||
 		    (slot->marked && !strcmp(slot->marked->name, name)))
 			return true;

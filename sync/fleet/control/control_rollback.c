@@ -31,17 +31,21 @@ bool control_has_rejected(const struct site_slot *slot)
 
 /* --- the decision ----------------------------------------------------------------------------- */
 
-static bool precedes_upgrade(struct workspace *work, const struct revision_object *hook)
+/* The hook log lacks ordinary Jobs, and hooks that have not passed all stages. */
+static struct bytes find_earlier_job(struct fleet_controller *controller, struct workspace *work,
+				     const struct site_slot *slot,
+				     const struct fleet_revision *good)
 {
-	struct stored_object object;
-	const char *events;
+	const struct fleet_revision *prepared =
+		control_revision(controller, slot->placement, slot->receipt.notes.prepared);
+	const struct revision_object *job;
 
-	if (!stored_open(work, hook->value, &object))
-		return true;
-	events = (const char *)WORKSPACE_JOIN(
-			 work, stored_entry(work, &object, "annotations", "helm.sh/hook"))
-			 .data;
-	return strcasestr(events, "pre-upgrade") || strcasestr(events, "pre-rollback");
+	if (!prepared)
+		return BYTES_LITERAL("may have run a Job");
+	job = rollback_find_preparation(&revision_empty, prepared);
+	if (!job || !rollback_has_same_workloads(prepared, good) || fleet_mistake(UNDO_MIGRATION))
+		return BYTES_LITERAL("");
+	return workspace_format(work, "ran %.*s", BYTES_ARGS(job->key));
 }
 
 /* Helm runs a pre-upgrade hook in a release of its own, beside the old workloads.  That release
@@ -65,7 +69,7 @@ static struct bytes find_earlier_hook(struct fleet_controller *controller, struc
 		if (!hook)
 			return BYTES_LITERAL("may have run a Helm hook");
 		if (rollback_has_same_release(logged, good, run->release) &&
-		    precedes_upgrade(work, hook))
+		    hook->facts.prepares_upgrade)
 			return workspace_format(work, "ran %.*s", BYTES_ARGS(hook->key));
 	}
 	return BYTES_LITERAL("");
@@ -93,6 +97,8 @@ static struct bytes find_revision(struct fleet_controller *controller, struct wo
 		cause = rollback_find_migration(work, good, failed);
 	if (!cause.size)
 		cause = find_earlier_hook(controller, work, slot, good);
+	if (!cause.size)
+		cause = find_earlier_job(controller, work, slot, good);
 	if (cause.size)
 		return workspace_format(work, "data may have been migrated: the update %.*s",
 					BYTES_ARGS(cause));
@@ -171,8 +177,9 @@ bool control_note_good(const struct site_slot *slot, int64_t now_ms, struct rece
 	const struct rollout_stage *stage = &slot->placement->rollout.stages[slot->stage];
 	const struct receipt *receipt = &slot->receipt;
 
-	if (!strcmp(notes->good, receipt->revision) || !control_was_ready(slot) ||
-	    notes->finishing || receipt->recovering || control_is_rolled_back(slot) ||
+	if ((!strcmp(notes->good, receipt->revision) && !notes->migrated[0]) ||
+	    !control_was_ready(slot) || notes->finishing || receipt->recovering ||
+	    control_is_rolled_back(slot) ||
 	    stability_is_unsettled(&slot->stability, control_soak_ms(slot), now_ms))
 		return false;
 	if (strcmp(receipt->revision, stage->passed) != 0 &&
@@ -191,7 +198,7 @@ static void reject(const struct site_slot *slot, struct receipt_notes *notes)
 	unsigned mark = (slot->all_marks & MARK_FAILED) ? MARK_FAILED : MARK_PROGRESSING;
 
 	/* The same revision may have been released again since the site got it. */
-	notes->rejected = slot->receipt.sequence;
+	notes->rejected = notes->finishing ? notes->finishing : slot->receipt.sequence;
 	if (!strcmp(slot->receipt.revision, rollout->current))
 		notes->rejected = rollout->sequence;
 	else if (!strcmp(slot->receipt.revision, stage->passed))
@@ -216,6 +223,9 @@ void control_begin_undoable(struct fleet_controller *controller, struct workspac
 	if (!strcmp(delivery->revision, slot->receipt.revision))
 		return;
 	notes->rejected = notes->rejected_object = 0;
+	if (rollback_find_preparation(delivery->base, delivery->target) &&
+	    rollback_has_same_workloads(delivery->base, delivery->target))
+		TEXT_SET(notes->prepared, delivery->revision);
 	if (!notes->good[0] || !strcmp(notes->good, slot->receipt.revision))
 		return;
 	/* The next revision may no longer show what this one did, such as a hook that it ran. */

@@ -16,26 +16,26 @@ bool control_was_ready(const struct site_slot *slot)
 	       slot->stability.delivery == slot->receipt.delivered_generation;
 }
 
-/* A stage that waits for other sites does not extend the soak time of this one without end. */
-static bool is_soaking(const struct site_slot *slot, int64_t now_ms)
+bool control_is_soaking(const struct site_slot *slot, int64_t now_ms)
 {
 	const struct tracked_placement *placement = slot->placement;
 	int64_t soak_ms = control_soak_ms(slot);
 
 	if (stability_is_unsettled(&slot->stability, soak_ms, now_ms))
 		return true;
-	if (!soak_ms || rollout_has_passed(&placement->rollout, (size_t)slot->stage) ||
-	    strcmp(slot->receipt.revision, placement->rollout.current) != 0)
-		return false;
-	return llabs(now_ms - placement->rollout.stages[slot->stage].soak_since_ms) <= soak_ms ||
-	       llabs(now_ms - slot->receipt.delivered_ms) <= placement->spec.deadline_ms + soak_ms;
+	if (llabs(now_ms - slot->stability.ready_ms) < soak_ms &&
+	    llabs(now_ms - slot->receipt.delivered_ms) < placement->spec.deadline_ms + soak_ms)
+		return true;
+	return !rollout_has_passed(&placement->rollout, (size_t)slot->stage) &&
+	       !strcmp(slot->receipt.revision, placement->rollout.current) &&
+	       llabs(now_ms - placement->rollout.stages[slot->stage].soak_since_ms) < soak_ms;
 }
 
 static int64_t sum_generations(struct fleet_controller *controller, const struct site_slot *slot)
 {
 	uint32_t sum = 0;
 
-	for (size_t i = 0; control_soak_ms(slot) && i < slot->marked->count; i++) {
+	for (size_t i = 0; i < slot->marked->count; i++) {
 		struct bytes key = slot->marked->objects[i].key;
 		struct stored_object object;
 		struct workspace work;
@@ -84,7 +84,9 @@ void control_examine_stability(struct fleet_controller *controller, struct site_
 	is_ready = control_health_of(slot) == OBJECT_READY;
 	if (is_ready == (stability->delivery && !stability->unready_ms))
 		return;
-	specs = sum_generations(controller, slot);
+	/* To save these reads, a stage without a soak time takes the first relapse for scaling. */
+	specs = control_soak_ms(slot) || stability->delivery ? sum_generations(controller, slot)
+							     : 0;
 	if (controller->has_failed)
 		return;
 	stability->delivery = slot->receipt.delivered_generation;
@@ -92,7 +94,7 @@ void control_examine_stability(struct fleet_controller *controller, struct site_
 		stability_note_recovery(stability, specs, now_ms);
 	else
 		stability_note_relapse(stability, specs,
-				       is_soaking(slot, now_ms) ? control_soak_ms(slot) : 0,
+				       control_is_soaking(slot, now_ms) ? control_soak_ms(slot) : 0,
 				       now_ms);
 }
 

@@ -126,8 +126,7 @@ static void count_skipped(struct tracked_placement *placement)
 		struct stage_counts *counts = &placement->situation.counts[i];
 
 		if (stage->skips_away && !strcmp(stage->name, placement->spec.stages[i].name))
-			counts->skipped =
-				counts->states[DELIVERY_AWAY] + counts->ready_disconnected;
+			counts->skipped = counts->states[DELIVERY_AWAY];
 	}
 }
 

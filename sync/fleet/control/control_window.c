@@ -6,6 +6,7 @@
 #include "sync/fleet/helm/hook_steps.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/objects/object_kind.h"
+#include "sync/fleet/plan/rollback.h"
 
 #include <stdlib.h>
 
@@ -41,9 +42,11 @@ void control_take_window(const struct fleet_controller *controller, struct track
 static bool only_installs(const struct fleet_revision *base, const struct fleet_revision *target)
 {
 	bool has_application = false;
+	bool has_first_workload = rollback_has_same_workloads(base, &revision_empty) &&
+				  !rollback_has_same_workloads(target, &revision_empty);
 
 	for (size_t i = 0; i < base->count; i++)
-		has_application |= !base->objects[i].facts.is_hook &&
+		has_application |= !has_first_workload && !base->objects[i].facts.is_hook &&
 				   !object_kind_has(base->objects[i].key, KIND_OWN_STATUS);
 	for (size_t i = 0; i < target->count; i++) {
 		const struct revision_object *new = &target->objects[i];
@@ -65,6 +68,7 @@ void control_judge_window(struct fleet_controller *controller, struct site_slot 
 	const struct receipt *receipt = &slot->receipt;
 	const struct fleet_revision *base, *target;
 	struct slot_window *found = &slot->window;
+	const struct revision_object *hook;
 
 	judge_site(controller, window);
 	if (!window->text || (found->judged_ms == window->judged_ms &&
@@ -76,12 +80,12 @@ void control_judge_window(struct fleet_controller *controller, struct site_slot 
 	*found = (struct slot_window){
 		window->judged_ms, receipt->delivered_generation, placement->rollout.sequence,
 		.only_installs = base && target && only_installs(base, target)};
-	/* The window in which the site was first asked is the first one that it missed. */
-	found->is_missed =
-		receipt->notes.due_ms &&
-		window_count_between(json_string_value(window->text), &controller->config.zones,
-				     receipt->notes.due_ms + 1, controller->now_ms,
-				     MISSED_MAX) >= MISSED_MAX - 1;
+	hook = base && target ? rollback_find_preparation(base, target) : NULL;
+	found->starts_upgrade = hook && hook->facts.is_hook_run;
+	found->is_missed = receipt->notes.due_ms &&
+			   window_count_between(json_string_value(window->text),
+						&controller->config.zones, receipt->notes.due_ms,
+						controller->now_ms, MISSED_MAX) >= MISSED_MAX;
 }
 
 /* Helm changes the workloads right after a pre-upgrade hook, but in a release of their own. */
@@ -92,6 +96,28 @@ static bool continues_upgrade(const struct site_slot *slot, int64_t now_ms)
 	return log->count && log->runs[log->count - 1].cause == CAUSE_UPGRADE &&
 	       hook_log_end(log) == slot->receipt.sequence &&
 	       llabs(now_ms - slot->receipt.delivered_ms) < slot->placement->spec.deadline_ms;
+}
+
+/* Whether the revision was released before the one that the site has. */
+static bool is_earlier(const struct site_slot *slot, const char *revision)
+{
+	const struct rollout *rollout = &slot->placement->rollout;
+	bool is_past_own = false;
+
+	for (size_t i = 0; i < REVISION_HISTORY; i++) {
+		if (is_past_own && !strcmp(rollout->history[i], revision))
+			return true;
+		is_past_own |= !strcmp(rollout->history[i], slot->receipt.revision);
+	}
+	return !strcmp(revision, slot->receipt.notes.good);
+}
+
+/* Helm often times out before the night.  Its hook would then migrate for workloads that never come. */
+static bool would_be_stranded(const struct site_slot *slot)
+{
+	return slot->site->window.text && slot->window.starts_upgrade &&
+	       slot->placement->has_helm_given_up && !slot->receipt.applying[0] &&
+	       !slot->receipt.request && !control_must_roll_back(slot);
 }
 
 static bool ignores_hours(const struct site_slot *slot, struct rollout_target target,
@@ -110,7 +136,7 @@ static bool ignores_hours(const struct site_slot *slot, struct rollout_target ta
 		return is_urgent &&
 		       (control_has_new_fields(slot) ||
 			llabs(now_ms - rollout->urgent_ms) < slot->placement->spec.deadline_ms);
-	return is_urgent || (slot->has_failed && !strcmp(target.revision, receipt->notes.good)) ||
+	return is_urgent || (slot->has_failed && is_earlier(slot, target.revision)) ||
 	       (slot->window.only_installs && slot->window.sequence == target.sequence &&
 		slot->window.delivery == receipt->delivered_generation) ||
 	       continues_upgrade(slot, now_ms);
@@ -122,6 +148,9 @@ enum window_state control_window_for(const struct site_slot *slot, struct rollou
 	enum window_state state = slot->site->window.verdict.state;
 	const struct receipt *receipt = &slot->receipt;
 
+	if (state != WINDOW_FROZEN && would_be_stranded(slot) &&
+	    !strcmp(target.revision, slot->placement->rollout.current))
+		return WINDOW_INVALID;
 	if (state == WINDOW_OPEN || slot->stage == PLACEMENT_NO_STAGE || receipt->applying[0] ||
 	    receipt->request == REQUEST_RESET || fleet_mistake(ANY_HOUR) ||
 	    (receipt->notes.finishing && receipt->notes.finishing == target.sequence))
@@ -139,12 +168,6 @@ static bool is_in_window(const struct site_slot *slot)
 	       slot->receipt.sequence && !slot->receipt.request && !control_must_roll_back(slot);
 }
 
-void control_ask_in_window(const struct site_slot *slot, struct site_delivery *delivery)
-{
-	if (is_in_window(slot) && !delivery->receipt.notes.due_ms && !slot->receipt.applying[0])
-		delivery->receipt.notes.due_ms = delivery->now_ms;
-}
-
 void control_begin_in_window(const struct site_slot *slot, struct rollout_target target,
 			     struct site_delivery *delivery)
 {
@@ -160,7 +183,11 @@ void control_begin_in_window(const struct site_slot *slot, struct rollout_target
 
 bool control_note_arrival(const struct site_slot *slot, int64_t now_ms, struct receipt_notes *notes)
 {
-	/* The release for which the site was asked has been withdrawn. */
+	if (!notes->due_ms && slot->state == DELIVERY_SCHEDULED) {
+		notes->due_ms = now_ms;
+		return true;
+	}
+	/* The release for which the site waited has been withdrawn. */
 	if (notes->due_ms && (slot->state == DELIVERY_READY || slot->state == DELIVERY_MODIFIED) &&
 	    !slot->is_behind) {
 		notes->due_ms = 0;
@@ -178,9 +205,9 @@ bool control_note_arrival(const struct site_slot *slot, int64_t now_ms, struct r
 
 static bool has_missed(const struct site_slot *slot)
 {
-	return slot->site->window.text && slot->window.is_missed && slot->is_behind &&
-	       slot->receipt.notes.due_ms &&
-	       (slot->state == DELIVERY_SCHEDULED || slot->state == DELIVERY_AWAY);
+	return slot->site->window.text && slot->window.is_missed && slot->receipt.notes.due_ms &&
+	       (slot->state == DELIVERY_SCHEDULED || slot->state == DELIVERY_AWAY ||
+		slot->state == DELIVERY_WAITING);
 }
 
 bool control_cannot_use_window(const struct site_slot *slot)
@@ -198,10 +225,15 @@ void control_describe_window(const struct site_slot *slot, char ret_message[FLEE
 			    "The site gets no updates, because its annotation " WINDOW_ANNOTATION
 			    " is invalid: %s",
 			    slot->site->window.verdict.problem);
+	} else if (would_be_stranded(slot)) {
+		message_set(ret_message, "The site does not run the pre-upgrade hook, because Helm "
+					 "no longer waits for it. Repeat the Helm command with a "
+					 "timeout that covers the maintenance windows");
 	} else if (has_missed(slot)) {
 		message_set(ret_message,
 			    "The site has missed %d or more windows. Check that it is switched on "
-			    "and connected at those hours",
+			    "and connected at those hours, and that its turn comes before the "
+			    "window closes",
 			    MISSED_MAX);
 	} else if (slot->receipt.notes.late_ms) {
 		kube_time(slot->receipt.notes.late_ms, time);

@@ -15,8 +15,7 @@ void control_judge_window(struct fleet_controller *controller, struct site_slot 
 enum window_state control_window_for(const struct site_slot *slot, struct rollout_target target,
 				     int64_t now_ms);
 
-/* These two update the receipt, with the question for a delivery and with its beginning. */
-void control_ask_in_window(const struct site_slot *slot, struct site_delivery *delivery);
+/* Updates the receipt of a delivery that begins now. */
 void control_begin_in_window(const struct site_slot *slot, struct rollout_target target,
 			     struct site_delivery *delivery);
 /* Updates a copy of the slot's receipt, and returns whether that must be stored. */

@@ -49,6 +49,7 @@ static void read_record(const json_t *labels, struct helm_object *helm)
 	TEXT_SET(helm->release, object_json_text(labels, "name"));
 	helm->version = strtoll(object_json_text(labels, "version"), NULL, 10);
 	helm->is_uninstalled = object_json_is(labels, "status", "uninstalled");
+	helm->has_failed = object_json_is(labels, "status", "failed");
 	for (enum helm_operation each = HELM_INSTALL; each <= HELM_DELETE; each++)
 		if (object_json_is(labels, "status", operations[each].status))
 			helm->operation = each;

@@ -65,6 +65,11 @@ static struct object_facts facts_of(struct workspace *work, struct bytes key,
 	if (facts.is_hook)
 		read_cause(bytes_of_string(annotation(work, object, "kedge.dev/hook")), &facts);
 	facts.is_hook_run = facts.cause && object_kind_has(key, KIND_RUNS_ONCE);
+	facts.prepares_upgrade =
+		object_kind_has(key, KIND_RUNS_ONCE) &&
+		(!facts.cause ||
+		 (facts.cause == CAUSE_UPGRADE &&
+		  (strcasestr(events, "pre-upgrade") || strcasestr(events, "pre-rollback"))));
 	facts.is_delete_hook =
 		facts.cause ? facts.cause == CAUSE_DELETE : strcasestr(events, "-delete") != NULL;
 	facts.shows_release = facts.release && !facts.is_hook &&

@@ -21,8 +21,9 @@ struct object_facts {
 	enum hook_cause cause;
 	unsigned install_events;
 	bool is_hook;
-	bool is_hook_run; /* a Job or Pod that a Helm operation waits for */
-	bool is_pre_hook; /* it may run before Helm changes the other objects */
+	bool is_hook_run;      /* a Job or Pod that a Helm operation waits for */
+	bool is_pre_hook;      /* it may run before Helm changes the other objects */
+	bool prepares_upgrade; /* a pre-upgrade hook, or a Job or Pod that is no hook */
 	bool is_delete_hook;
 	bool shows_release; /* the object exists only while its release is installed */
 	bool has_site_fields;

@@ -131,6 +131,32 @@ static bool is_restored(const struct revision_object *object)
 	return object && !object->facts.is_hook && !object_kind_has(object->key, KIND_RUNS_ONCE);
 }
 
+const struct revision_object *rollback_find_preparation(const struct fleet_revision *base,
+							const struct fleet_revision *next)
+{
+	for (size_t i = 0; i < next->count; i++)
+		if (next->objects[i].facts.prepares_upgrade &&
+		    !revision_has_same(base, &next->objects[i]))
+			return &next->objects[i];
+	return NULL;
+}
+
+static uint64_t sum_of_workloads(const struct fleet_revision *revision)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < revision->count; i++)
+		if (is_restored(&revision->objects[i]) &&
+		    object_kind_has(revision->objects[i].key, KIND_WORKLOAD))
+			sum += revision->objects[i].hash;
+	return sum;
+}
+
+bool rollback_has_same_workloads(const struct fleet_revision *a, const struct fleet_revision *b)
+{
+	return sum_of_workloads(a) == sum_of_workloads(b);
+}
+
 struct fleet_revision rollback_revision(struct workspace *work, const struct fleet_revision *good,
 					const struct fleet_revision *failed)
 {

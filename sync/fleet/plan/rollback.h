@@ -14,6 +14,11 @@ struct bytes rollback_find_migration(struct workspace *work, const struct fleet_
 /* Whether both revisions have the same objects of the Helm release, apart from its hooks. */
 bool rollback_has_same_release(const struct fleet_revision *a, const struct fleet_revision *b,
 			       uint32_t release);
+/* The first Job or Pod that `next` starts and that may prepare an upgrade, or NULL. */
+const struct revision_object *rollback_find_preparation(const struct fleet_revision *base,
+							const struct fleet_revision *next);
+/* Whether both revisions have the same workloads, apart from those that run once. */
+bool rollback_has_same_workloads(const struct fleet_revision *a, const struct fleet_revision *b);
 /* `good`, and the objects that only `failed` has, so that nothing is deleted.  It brings back no
  * Job or hook, because those would run again.  The result is fit only for revision_encode(). */
 struct fleet_revision rollback_revision(struct workspace *work, const struct fleet_revision *good,

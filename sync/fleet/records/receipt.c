@@ -61,6 +61,7 @@ static const struct {
 	{"kedge.dev/download-ms", offsetof(struct receipt, images.download_ms), true},
 	{"kedge.dev/good", offsetof(struct receipt, notes.good), false},
 	{"kedge.dev/migrated", offsetof(struct receipt, notes.migrated), false},
+	{"kedge.dev/prepared", offsetof(struct receipt, notes.prepared), false},
 	{"kedge.dev/rejected", offsetof(struct receipt, notes.rejected), true},
 	{"kedge.dev/rejected-object", offsetof(struct receipt, notes.rejected_object), true},
 	{"kedge.dev/finishing", offsetof(struct receipt, notes.finishing), true},

@@ -40,12 +40,13 @@ struct receipt_notes {
 	struct stability stability;
 	char good[REVISION_NAME_BYTES]; /* the last passed revision with which the site was ready */
 	char migrated[REVISION_NAME_BYTES]; /* a later one that may have migrated data, or "" */
+	char prepared[REVISION_NAME_BYTES]; /* the last that ran a Job beside unchanged workloads */
 	int64_t rejected;	 /* the sequence of the release that was rolled back, or 0 */
 	int64_t rejected_object; /* the identity of the object that failed in it */
 	int64_t finishing;	 /* the sequence to which an intermediate revision leads, or 0 */
-	int64_t due_ms;	       /* when the site was first asked in a window for its next delivery */
-	int64_t window_end_ms; /* for a delivery whose arrival has not been seen yet */
-	int64_t late_ms;       /* when an arrival after that end was seen */
+	int64_t due_ms;		 /* since when the site has been waiting for a window */
+	int64_t window_end_ms;	 /* for a delivery whose arrival has not been seen yet */
+	int64_t late_ms;	 /* when an arrival after that end was seen */
 };
 
 struct receipt {

@@ -22,6 +22,7 @@ static void read_stage(const json_t *json, struct rollout_stage *stage)
 	stage->soak_since_ms = object_json_integer(json, "soakSinceMs");
 	stage->has_new_values = json_is_true(json_object_get(json, "newValues"));
 	stage->skips_away = json_is_true(json_object_get(json, "skipAway"));
+	stage->trusts_silent = json_is_true(json_object_get(json, "trustSilent"));
 	stage->is_open = json_is_true(json_object_get(json, "open"));
 	stage->is_approved = json_is_true(json_object_get(json, "approved"));
 }
@@ -67,12 +68,13 @@ static int add_number(json_t *json, const char *name, int64_t number)
 
 static json_t *write_stage(const struct rollout_stage *stage)
 {
-	return json_pack("{ss sb sb sI ss sI so* so*}", "name", stage->name, "open", stage->is_open,
-			 "approved", stage->is_approved, "soakSinceMs",
+	return json_pack("{ss sb sb sI ss sI so* so* so*}", "name", stage->name, "open",
+			 stage->is_open, "approved", stage->is_approved, "soakSinceMs",
 			 (json_int_t)stage->soak_since_ms, "passed", stage->passed,
 			 "passedSequence", (json_int_t)stage->passed_sequence, "newValues",
 			 stage->has_new_values ? json_true() : NULL, "skipAway",
-			 stage->skips_away ? json_true() : NULL);
+			 stage->skips_away ? json_true() : NULL, "trustSilent",
+			 stage->trusts_silent ? json_true() : NULL);
 }
 
 struct bytes rollout_write(struct workspace *work, const struct rollout *rollout)
@@ -118,7 +120,7 @@ void rollout_release(struct rollout *rollout, const char *revision)
 	rollout->is_pending_approved = false;
 	for (size_t i = 0; i < rollout->stage_count; i++) {
 		rollout->stages[i].is_open = rollout->stages[i].is_approved = false;
-		rollout->stages[i].skips_away = false;
+		rollout->stages[i].skips_away = rollout->stages[i].trusts_silent = false;
 		rollout->stages[i].soak_since_ms = 0;
 	}
 }
@@ -213,14 +215,14 @@ void rollout_begin_round(const struct placement *placement, struct rollout *roll
 {
 	align_stages(placement, rollout);
 	rollout->round++;
-	rollout->urgent[0] = 0;
 	for (size_t i = 0; i < rollout->stage_count; i++) {
 		struct rollout_stage *stage = &rollout->stages[i];
 
 		if (!(stages >> i & 1U))
 			continue;
 		stage->has_new_values = true;
-		stage->is_open = stage->is_approved = stage->skips_away = false;
+		stage->is_open = stage->is_approved = false;
+		stage->skips_away = stage->trusts_silent = false;
 		stage->soak_since_ms = 0;
 	}
 }
@@ -266,7 +268,8 @@ static enum stage_phase soak(const struct placement_stage *stage, const struct s
 	if (now_ms - record->soak_since_ms < stage->soak_ms || !has_settled(stage, counts))
 		return STAGE_SOAKING;
 	/* The revision may have cut these sites off after they reported that they were ready. */
-	if (counts->ready - counts->ready_disconnected < rollout_sites_needed(stage, counts))
+	if (!record->trusts_silent &&
+	    counts->ready - counts->ready_disconnected < rollout_sites_needed(stage, counts))
 		return STAGE_NEEDS_SITES;
 	return STAGE_PASSED;
 }

@@ -17,6 +17,7 @@ struct rollout_stage {
 	bool is_approved;    /* for the current release */
 	bool has_new_values; /* it must pass again, even with the same revision */
 	bool skips_away;     /* For this release, minReady leaves out the disconnected sites. */
+	bool trusts_silent;  /* Likewise, sites that disconnected during the soak time count. */
 	int64_t soak_since_ms;
 	char passed[REVISION_NAME_BYTES];
 	int64_t passed_sequence;

@@ -53,12 +53,12 @@ static int64_t memory_ms(int64_t soak_ms)
 void stability_note_relapse(struct stability *stability, int64_t specs, int64_t soak_ms,
 			    int64_t now_ms)
 {
-	if (!soak_ms || llabs(now_ms - stability->recovered_ms) >= memory_ms(soak_ms))
+	if (llabs(now_ms - stability->recovered_ms) >= memory_ms(soak_ms))
 		stability->relapses = stability->counted_ms = 0;
 	stability->unready_ms = now_ms;
+	stability->is_early = soak_ms != 0;
 	stability->is_scaling = specs != stability->specs;
-	if (!soak_ms || stability->is_scaling ||
-	    llabs(now_ms - stability->counted_ms) < INCIDENT_MS)
+	if (stability->is_scaling || llabs(now_ms - stability->counted_ms) < INCIDENT_MS)
 		return;
 	stability->relapses += stability->relapses < RELAPSES_MAX;
 	stability->counted_ms = now_ms;
@@ -70,16 +70,18 @@ void stability_note_recovery(struct stability *stability, int64_t specs, int64_t
 		stability->recovered_ms = now_ms;
 	stability->unready_ms = stability->is_scaling = 0;
 	stability->specs = specs;
+	if (!stability->ready_ms)
+		stability->ready_ms = now_ms;
 }
 
 bool stability_is_unsettled(const struct stability *stability, int64_t soak_ms, int64_t now_ms)
 {
 	int64_t wait_ms = soak_ms;
 
-	if (!stability->relapses || !soak_ms)
+	if (!stability->is_early || !soak_ms)
 		return false;
-	if (stability->unready_ms && !stability->is_scaling)
-		return true;
+	if (stability->unready_ms || !stability->relapses)
+		return stability->unready_ms != 0;
 	if (stability->relapses >= RELAPSES_MAX)
 		wait_ms = memory_ms(soak_ms);
 	else if (stability->relapses == 1 && soak_ms > CALM_MS)
@@ -90,5 +92,6 @@ bool stability_is_unsettled(const struct stability *stability, int64_t soak_ms, 
 bool stability_keeps_failing(const struct stability *stability, int64_t soak_ms, int64_t now_ms)
 {
 	return stability->relapses >= RELAPSES_MAX &&
-	       stability_is_unsettled(stability, soak_ms, now_ms);
+	       (stability->unready_ms || llabs(now_ms - stability->recovered_ms) <
+						 memory_ms(stability->is_early ? soak_ms : 0));
 }

@@ -272,6 +272,7 @@ static void an_installation_ignores_the_window_but_an_upgrade_does_not(void **st
 	assert_contains(site_summary("berlin"), "Scheduled");
 	assert_true(approve_as(APPROVE_NOW));
 	finish_hook(FLEET_OBJECTS "jobs/shop/migrate");
+	hub.now_ms += 3600000;
 	put_app(2);
 	pass(SETTLE_S);
 	assert_string_equal(app_at(AT_BERLIN), "2");
@@ -289,6 +290,26 @@ static void missed_hooks_that_have_begun_are_finished_after_the_window(void **st
 	pass(6 * SETTLE_S);
 	assert_string_equal(runs[AT_BERLIN], "migrate2(1) patch2(2) ");
 	assert_contains(site_summary("berlin"), "Ready");
+}
+
+static void a_site_with_a_window_runs_no_migration_that_helm_has_given_up(void **state)
+{
+	(void)state;
+	begin_with_helm();
+	install(1);
+	runs[AT_BERLIN] = "";
+	close_window();
+	put_hook("migrate", 2, "pre-upgrade", "upgrade");
+	pass(SETTLE_S);
+	hub_put(RECORD, object_of("Secret", FLEET_UID,
+				  "'labels':{'name':'app','owner':'helm','status':'failed'},",
+				  "'type':'helm.sh/release.v1'"));
+	put_placement("shop",
+		      "'siteSelector':{},'stages':[{'name':'all','maxFailed':1,'minReady':2}]");
+	assert_true(approve_as(APPROVE_NOW));
+	pass(SETTLE_S);
+	assert_contains(site_summary("berlin"), "Helm no longer waits");
+	assert_string_equal(runs[AT_BERLIN], "");
 }
 
 int main(void)
@@ -311,6 +332,7 @@ int main(void)
 		cmocka_unit_test(the_hooks_of_a_site_do_not_depend_on_when_it_was_connected),
 		cmocka_unit_test(an_installation_ignores_the_window_but_an_upgrade_does_not),
 		cmocka_unit_test(missed_hooks_that_have_begun_are_finished_after_the_window),
+		cmocka_unit_test(a_site_with_a_window_runs_no_migration_that_helm_has_given_up),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);

@@ -73,6 +73,10 @@ static void the_relapses_of_one_incident_count_once(void **state)
 	begin_soak("");
 	for (int i = 0; i < 4; i++)
 		relapse(5, 5);
+	for (int i = 0; i < RELAPSES_MAX; i++) {
+		scale_berlin();
+		relapse(10, 60);
+	}
 	assert_berlin("Ready");
 }
 
@@ -147,6 +151,56 @@ static void a_site_that_left_with_a_failed_release_stays_a_problem(void **state)
 	assert_status("which has failed there");
 }
 
+static void a_workload_that_keeps_crashing_fails_without_a_soak_time_too(void **state)
+{
+	(void)state;
+	for (int i = 0; i <= RELAPSES_MAX; i++)
+		relapse(10, 60);
+	assert_berlin("Failed");
+	leap(600);
+	assert_berlin("Ready");
+}
+
+static void a_site_that_never_recovers_from_scaling_is_rolled_back(void **state)
+{
+	(void)state;
+	begin_soak(ROLL_BACK);
+	scale_berlin();
+	relapse(UNDONE_S, SETTLE_S);
+	assert_berlin("RolledBack");
+}
+
+static void a_site_that_comes_after_its_stage_has_its_own_soak_time(void **state)
+{
+	(void)state;
+	put_canary(false);
+	put_stages(",'soak':'5m','minReady':0", ROLL_BACK);
+	release("2");
+	leap(400);
+	put_canary(true);
+	pass(UNDONE_S);
+	assert_true(has_image(BERLIN WEB, "2"));
+	relapse(UNDONE_S, SETTLE_S);
+	assert_berlin("RolledBack");
+}
+
+static void skipping_does_not_excuse_a_canary_that_goes_silent_afterwards(void **state)
+{
+	(void)state;
+	put_site("oslo", "'labels':{'canary':'yes'},'annotations':{'kedge.dev/window':'never'}",
+		 "twin");
+	put_stages(",'soak':'5m','minReady':2", "");
+	release("2");
+	assert_true(approve_as(APPROVE_SKIP_AWAY));
+	pass(SETTLE_S);
+	put_canary(false);
+	leap(400);
+	assert_string_equal(status("phase"), "NeedsSites");
+	assert_true(approve_as(APPROVE_SKIP_AWAY));
+	pass(SETTLE_S);
+	assert_string_equal(status("phase"), "Complete");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -165,6 +219,14 @@ int main(void)
 				       begin_web),
 		cmocka_unit_test_setup(a_site_that_left_with_a_failed_release_stays_a_problem,
 				       begin_web),
+		cmocka_unit_test_setup(a_workload_that_keeps_crashing_fails_without_a_soak_time_too,
+				       begin_web),
+		cmocka_unit_test_setup(a_site_that_never_recovers_from_scaling_is_rolled_back,
+				       begin_web),
+		cmocka_unit_test_setup(a_site_that_comes_after_its_stage_has_its_own_soak_time,
+				       begin_web),
+		cmocka_unit_test_setup(
+			skipping_does_not_excuse_a_canary_that_goes_silent_afterwards, begin_web),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);

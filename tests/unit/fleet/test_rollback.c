@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_rollback.c - the return of a failed site to its last good revision. */
+#include "sync/fleet/objects/object_kind.h"
 #include "tests/unit/fleet/web.h"
 
 static void fail_release(void)
@@ -11,8 +12,8 @@ static void fail_release(void)
 
 static void assert_refused(const char *reason)
 {
-	assert_true(has_image(BERLIN WEB, "bad"));
 	assert_berlin("Failed");
+	assert_true(has_image(BERLIN WEB, "bad"));
 	assert_berlin(reason);
 }
 
@@ -224,6 +225,30 @@ static void the_good_revision_of_an_earlier_delivery_does_not_count(void **state
 	assert_refused("knows no earlier revision");
 }
 
+static void a_job_that_was_released_before_the_workloads_prevents_one_rollback(void **state)
+{
+	(void)state;
+	put_job("");
+	complete_job(BERLIN "jobs/shop/migrate");
+	complete_job(OSLO "jobs/shop/migrate");
+	fail_release();
+	assert_refused("ran jobs/shop/migrate");
+	release("2");
+	fail_release();
+	assert_berlin("RolledBack");
+}
+
+static void a_custom_resource_prevents_a_rollback(void **state)
+{
+	(void)state;
+	hub_put(BERLIN KEYS_OF_DEFINITIONS "databases.example.com",
+		object_of("CustomResourceDefinition", SITE_UID, "",
+			  "'spec':{'versions':[{'name':'v1','served':true,'storage':true}]}"));
+	put_database("example.com/databases/shop/db", 1, 1);
+	fail_release();
+	assert_refused("added example.com/databases/shop/db");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -247,6 +272,10 @@ int main(void)
 				       begin_web),
 		cmocka_unit_test_setup(the_good_revision_of_an_earlier_delivery_does_not_count,
 				       begin_web),
+		cmocka_unit_test_setup(
+			a_job_that_was_released_before_the_workloads_prevents_one_rollback,
+			begin_web),
+		cmocka_unit_test_setup(a_custom_resource_prevents_a_rollback, begin_web),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);

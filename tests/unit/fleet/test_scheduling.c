@@ -144,6 +144,33 @@ static void a_failed_site_gets_its_good_revision_at_any_hour_but_no_other(void *
 	assert_berlin("Ready");
 }
 
+static void a_release_that_fails_after_it_has_passed_can_be_reverted_at_any_hour(void **state)
+{
+	(void)state;
+	put_stages("", ROLL_BACK);
+	release("2");
+	set_window(NIGHT);
+	is_berlin_down = true;
+	pass(UNDONE_S);
+	release("1");
+	assert_true(has_image(BERLIN WEB, "1"));
+}
+
+static void the_first_workload_is_an_installation(void **state)
+{
+	(void)state;
+	hub_put(FLEET_OBJECTS WEB, NO_OBJECT);
+	pass(SETTLE_S);
+	assert_true(approve());
+	pass(SETTLE_S);
+	set_window(NIGHT);
+	release("2");
+	assert_true(has_image(BERLIN WEB, "2"));
+	put_workload(EXTRA, "1", "");
+	pass(SETTLE_S);
+	assert_berlin("Scheduled");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -160,6 +187,10 @@ int main(void)
 		cmocka_unit_test_setup(a_rollback_ignores_the_hours, begin_web),
 		cmocka_unit_test_setup(
 			a_failed_site_gets_its_good_revision_at_any_hour_but_no_other, begin_web),
+		cmocka_unit_test_setup(
+			a_release_that_fails_after_it_has_passed_can_be_reverted_at_any_hour,
+			begin_web),
+		cmocka_unit_test_setup(the_first_workload_is_an_installation, begin_web),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);
