@@ -8,7 +8,7 @@ set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=tests/fleet/lib.sh
 . "$root/tests/fleet/lib.sh"
-kube-apiserver --version | grep -q 'v1\.3[5-7]\.' || skip "this Kubernetes cannot emulate 1.34"
+kube-apiserver --version | grep -q 'v1\.37\.' || skip "the test uses the differences between Kubernetes 1.34 and 1.37"
 
 berlin() { at_site berlin "$@"; }
 rome() { at_site rome "$@"; }
@@ -70,13 +70,21 @@ test_version() {
 	give fleet "$(workload Deployment web web 'hostnameOverride: till')"
 	give fleet "$(workload StatefulSet web plain)"
 	place files
-	give fleet "$(workload Deployment files files "volumes: [{name: data, image: {reference: 'none.invalid/data:1'}}]")"
+	give fleet "$(workload Deployment files files "volumes: [{name: tmp}, {name: data, image: {reference: 'none.invalid/data:1'}}]")"
+	place names
+	give fleet '{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: web, namespace: names},
+  spec: {rules: [{http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: 1st, port: {number: 80}}}}]}}]}}'
+	place kinds
+	give fleet '{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicyBinding,
+  metadata: {name: none, labels: {kedge.dev/placement: kinds}}, spec: {policyName: none}}'
 	check "a site that is older than the fleet is blocked" blocks_rome web 1.34
 	check "by default, that halts the rollout" placement_reaches web Halted
 	fleet_serve_stop
 	fleet_serve_start
 	check "at its own version, a disabled field blocks it" blocks_rome web spec.template.spec.hostnameOverride
-	check "so does a rejected field" blocks_rome files 'spec.template.spec.volumes[0]'
+	check "so does a disabled element of a list" blocks_rome files 'spec.template.spec.volumes[1]'
+	check "so does a value that only newer versions accept" blocks_rome names 'spec.rules[0]'
+	check "so does a newer kind" blocks_rome kinds admissionregistration.k8s.io/v1
 	place web 'onIncompatible: Continue'
 	check "with Continue, the rollout completes" placement_reaches web Complete
 	check "the newer site has the field" has till berlin web deployment/web ..hostnameOverride

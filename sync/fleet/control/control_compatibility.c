@@ -3,6 +3,7 @@
 
 #include "sync/fleet/control/control_classes.h"
 #include "sync/fleet/control/control_definitions.h"
+#include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/edit/service_address.h"
 #include "sync/fleet/objects/object_kind.h"
 #include "sync/fleet/plan/site_checks.h"
@@ -152,7 +153,9 @@ static bool check_change(struct compatibility_check *check, const struct site_ch
 		return true;
 	if (!control_check_definition(lookup, &check->definitions, change, check->message))
 		return false;
-	if (lookup->delivery->receipt.applying[0] || is_exempt(lookup->work, change))
+	/* A rollback returns to objects with which the site was ready. */
+	if (lookup->delivery->receipt.applying[0] || control_must_roll_back(check->slot) ||
+	    is_exempt(lookup->work, change))
 		return true;
 	/* A change that the hub holds may be the missing class, or a newer schema. */
 	if (!check->slot->site->has_held_at_hub &&

@@ -78,11 +78,16 @@ bool control_check_definition(struct site_lookup *lookup, struct definition_cach
 	return is_defined;
 }
 
+/* Definitions are stored as v1beta1, which has a schema that all versions share at the top. */
 static const json_t *schema_of(const json_t *definition, const json_t *resource)
 {
+	const json_t *shared = object_json_at(definition, "spec.validation.openAPIV3Schema");
+
 	if (json_is_true(object_json_at(definition, "spec.preserveUnknownFields")))
 		return NULL;
-	return object_json_at(find_version(definition, resource), "schema.openAPIV3Schema");
+	return shared ? shared
+		      : object_json_at(find_version(definition, resource),
+				       "schema.openAPIV3Schema");
 }
 
 static struct bytes find_pruned(struct site_lookup *lookup, struct definition_cache *cache,

@@ -23,15 +23,26 @@ static struct bytes member_path(struct workspace *work, int depth, const char *n
 
 /* --- responses -------------------------------------------------------------------------------- */
 
+static size_t first_difference(const json_t *a, const json_t *b)
+{
+	size_t at = 0;
+
+	while (json_equal(json_array_get(a, at), json_array_get(b, at)))
+		at++;
+	return at;
+}
+
 static struct bytes find_missing(struct workspace *work, json_t *sent, const json_t *kept,
 				 int depth)
 {
-	/* If admission has changed the length of a list, its elements no longer correspond. */
+	/* If admission has extended a list, its elements no longer correspond. */
 	size_t count = json_array_size(sent) == json_array_size(kept) ? json_array_size(sent) : 0;
 	struct bytes rest;
 
 	if (!kept || depth > DEPTH_MAX)
 		return NO_FIELD;
+	if (json_array_size(kept) < json_array_size(sent))
+		return workspace_format(work, "[%zu]", first_difference(sent, kept));
 	for (size_t i = 0; i < count; i++) {
 		rest = find_missing(work, json_array_get(sent, i), json_array_get(kept, i),
 				    depth + 1);

@@ -59,7 +59,9 @@ static void a_custom_resource_needs_its_version_and_its_fields(void **state)
 	assert_blocked(WIDGET, "widgets.example.com");
 	define(BERLIN, "v1", "'size':{}");
 	assert_blocked(WIDGET, "v2");
-	define(BERLIN, "v2", "");
+	put(BERLIN, WIDGETS,
+	    "'versions':[{'name':'v2'}],'validation':{'openAPIV3Schema':{'properties':{'spec':{}}}"
+	    "}");
 	assert_blocked(WIDGET, "spec.size");
 	assert_int_equal(hub_get(BERLIN SETTINGS).size, 0);
 	define(BERLIN, "v2", "'size':{}");
@@ -123,6 +125,7 @@ static void a_response_may_add_and_change_fields_but_not_omit_them(void **state)
 	static const char *const cases[][2] = {
 		{"{'a':1,'metadata':{'b':1},'status':1,'c':{}},{'a':2,'d':1}", ""},
 		{"{'a':[{},{'b':false}]},{'a':[{},{}]}", "a[1].b"},
+		{"{'a':[1,2,3]},{'a':[1,3]}", "a[1]"},
 		{"{'a':[{'b':1}]},{'a':[{},{'b':1}]}", ""},
 	};
 
