@@ -198,7 +198,7 @@ groups:
           description: "The application may be down at some sites. Run `kedge fleet status {{ $labels.placement }}` for the cause."
           runbook_url: "docs/alerts.md#kedgerollouthalted"
       - alert: KedgeRolloutStuck
-        expr: max by (job, placement) (kedge_fleet_placement_phase{phase=~"Collecting|Progressing|NeedsSites|Unknown"}) unless on (job, placement) (kedge_fleet_placement_sites{state="ready"} > max_over_time(kedge_fleet_placement_sites{state="ready"}[10m] offset 5m)) unless on (job, placement) (kedge_fleet_placement_downloading_sites > 0) unless on (job, placement) (kedge_fleet_placement_scheduled_sites > 0)
+        expr: max by (job, placement) (kedge_fleet_placement_phase{phase=~"Collecting|Progressing|NeedsSites|NeedsRecovery|Unknown"}) unless on (job, placement) (kedge_fleet_placement_sites{state="ready"} > max_over_time(kedge_fleet_placement_sites{state="ready"}[10m] offset 5m)) unless on (job, placement) (kedge_fleet_placement_downloading_sites > 0) unless on (job, placement) (kedge_fleet_placement_scheduled_sites > 0)
         for: 1h
         labels: {severity: warning}
         annotations:
