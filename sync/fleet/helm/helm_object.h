@@ -29,7 +29,7 @@ struct helm_object {
 	/* Of a record, the operation that is running.  Of a hook, the one in its annotation. */
 	enum helm_operation operation;
 	unsigned events;     /* of a hook: one bit for each operation that runs it */
-	bool has_failed;     /* of a record */
+	bool has_failed;     /* a record whose operation has failed */
 	bool is_uninstalled; /* a record that --keep-history has left */
 	bool is_unfinished;  /* a hook Job or Pod that has not succeeded */
 	bool is_written_by_helm;

@@ -244,7 +244,10 @@ static void a_custom_resource_prevents_a_rollback(void **state)
 	hub_put(BERLIN KEYS_OF_DEFINITIONS "databases.example.com",
 		object_of("CustomResourceDefinition", SITE_UID, "",
 			  "'spec':{'versions':[{'name':'v1','served':true,'storage':true}]}"));
-	put_database("example.com/databases/shop/db", 1, 1);
+	hub_put(FLEET_OBJECTS "example.com/databases/shop/db",
+		JSON("{'apiVersion':'example.com/"
+		     "v1','kind':'Database','metadata':{'name':'db','uid':'%s'}}",
+		     FLEET_UID));
 	fail_release();
 	assert_refused("added example.com/databases/shop/db");
 }
