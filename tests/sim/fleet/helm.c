@@ -10,7 +10,8 @@ enum { BEFORE_UPGRADE, UPGRADE, AFTER_UPGRADE, CLEANUP, PHASES };
 struct chart {
 	int image, database;
 	bool has_job[JOBS];
-	bool waits; /* as with helm --wait */
+	bool is_created_twice[JOBS]; /* It may run again at a site that has gone no further. */
+	bool waits;		     /* as with helm --wait */
 };
 
 struct site_data {
@@ -137,6 +138,18 @@ void helm_run(void)
 	world.model.helm_phase = (world.model.helm_phase + 1) % PHASES;
 }
 
+void helm_note_restore(void)
+{
+	int version = world.model.helm_version + 1, phase = world.model.helm_phase;
+
+	world.is_loss_unnoticed = true;
+	charts[version].waits = false;
+	if (phase != UPGRADE && phase != CLEANUP)
+		return;
+	charts[version].is_created_twice[phase == UPGRADE ? MIGRATION : NOTIFICATION] = true;
+	world.model.helm_phase--;
+}
+
 /* --- a site ----------------------------------------------------------------------------------- */
 
 static void check_version(const struct sim_site *site, struct site_data *data)
@@ -166,7 +179,8 @@ static void run_job(const struct sim_site *site, struct site_data *data, enum si
 {
 	world_trace("    %s runs %s of version %d", site->name, job_keys[kind], version);
 	count_path(PATH_JOB);
-	if (data->runs[kind][version]++)
+	if (data->runs[kind][version]++ && !(charts[version].is_created_twice[kind] &&
+					     data->version <= version - (kind == MIGRATION)))
 		world_fail("F12", "%s repeats %s of version %d", site->name, job_keys[kind],
 			   version);
 	if (kind != MIGRATION)

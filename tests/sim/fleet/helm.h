@@ -17,6 +17,8 @@ void helm_publish_correction(void);
 /* Lets Helm take its next step, if the previous one has finished. */
 void helm_run(void);
 bool helm_is_done(void);
+/* The Helm process of the backup is gone, so the operator must start its hook again. */
+void helm_note_restore(void);
 
 /* Runs the site's Jobs, and checks its version against its data.  true: a Job is unfinished. */
 bool helm_run_site(struct sim_site *site);

@@ -23,7 +23,7 @@ void recovery_restore_hub(void)
 	count_path(PATH_HUB_RESTORE);
 	server_restore(&world.hub, false);
 	world.model = world.backup_model;
-	world.is_loss_unnoticed = true;
+	helm_note_restore();
 	memset(was_rebased, 0, sizeof(was_rebased));
 	invariants_note_restore(NULL);
 	for (int i = 0; i < CONTROLLERS; i++)

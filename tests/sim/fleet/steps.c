@@ -40,11 +40,11 @@ static void change_object(void)
 
 static void set_bad_image(void)
 {
-	int index = main_workload(some_placement());
+	int index = main_workload(world.has_helm || some_placement());
 	struct sim_object object = fleet_object(index);
 
 	object.fields[0] = IMAGE_FAILS + below(world.is_unattended ? 4 : 3);
-	if (object.exists && !object.is_of_chart)
+	if (object.exists)
 		operator_write_object(index, object);
 }
 
@@ -238,7 +238,9 @@ static void wait_for_window(void)
 
 static void approve_now(void)
 {
-	operator_approve_now(some_placement());
+	change_object();
+	for (int i = 0; i < PLACEMENTS; i++)
+		operator_approve_now(i);
 }
 
 static void skip_away(void)
@@ -269,6 +271,10 @@ static void release_good_and_bad(void)
 	world_pass_calmly(8);
 	set_bad_image();
 	wait_calmly();
+	EACH_SITE (site)
+		for (int i = 0; i < PLACEMENTS; i++)
+			if (end_receipt(&site->twin, i).notes.rejected && one_in(4))
+				operator_request(i, site, REQUEST_RESET);
 }
 
 static void upgrade_chart(void)
@@ -485,7 +491,7 @@ static const struct {
 	{restart_server, 1, true, ALL_RUNS},
 	{back_up_or_restore_hub, 3, true, ALL_RUNS},
 	{back_up_or_restore_site, 4, true, WITHOUT_HELM},
-	{change_window, 6, true, UNATTENDED},
+	{change_window, 4, false, UNATTENDED},
 	{wait_for_window, 4, false, UNATTENDED},
 	{approve_now, 2, true, UNATTENDED},
 	{skip_away, 5, true, UNATTENDED},
@@ -506,6 +512,7 @@ static int weights[KINDS], total_weight;
 void steps_begin(void)
 {
 	const bool applies[] = {true, world.is_unattended, world.has_helm, !world.has_helm};
+	bool has_windows = world.is_unattended && one_in(3);
 
 	for (size_t i = 0; i < KINDS; i++) {
 		weights[i] = kinds[i].is_optional && one_in(2) ? 0 : kinds[i].weight;
@@ -515,10 +522,13 @@ void steps_begin(void)
 	}
 	EACH_SITE (site) {
 		site_set_version(site, FLEET_MINOR);
-		operator_write_site(site,
-				    (struct site_model){.is_shop = true,
-							.is_canary = !site->index || one_in(3),
-							.city = 1});
+		operator_write_site(
+			site,
+			(struct site_model){.is_shop = true,
+					    .is_canary = !site->index || one_in(3),
+					    .city = 1,
+					    .window = has_windows ? windows_choose()
+								  : (struct window_model){0}});
 	}
 	for (int i = 0; i < PLACEMENTS; i++) {
 		operator_apply_manifests(i);
