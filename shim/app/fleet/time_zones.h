@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* time_zones.h - the offsets of the time zones in /usr/share/zoneinfo, or in $TZDIR.
  *
- * The C library converts only in the zone that TZ names, which a process with threads cannot change,
+ * The C library converts only in the zone that TZ names, which a threaded process cannot change,
  * and it treats an unknown zone as UTC.  This module therefore reads the files itself.
  *
  * Only names with an area, such as Europe/Berlin, are known: "EST" has no daylight saving time, and
- * "localtime" is the zone of the hub.  A new file is found at once, and a changed one within a minute.
+ * "localtime" is the zone of the hub.  New files count at once, and changed ones in a minute.
  *
  * Threads: any.  The cache belongs to the process, and needs no clean-up. */
 #ifndef SHIM_APP_FLEET_TIME_ZONES_H

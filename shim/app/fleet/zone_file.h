@@ -16,14 +16,14 @@ struct zone_change {
 struct zone_file {
 	size_t count; /* of the listed transitions */
 	const uint8_t *times, *type_indexes, *types;
-	/* The rule applies after the last transition.  Equal offsets mean that it has no changes. */
+	/* The rule applies after the last transition.  Equal offsets mean no changes. */
 	bool has_rule;
 	int standard_offset, daylight_offset;
 	struct zone_change daylight_start, daylight_end;
 };
 
-/* The result points into `contents`.  false: the file is damaged, counts leap seconds, or has a rule
- * that names a day of the year instead of a weekday. */
+/* The result points into `contents`.  false: the file is damaged, counts leap seconds, or has a
+ * rule that names a day of the year instead of a weekday. */
 bool zone_file_parse(struct bytes contents, struct zone_file *ret_file);
 /* Returns the seconds east of UTC. */
 int zone_file_offset(const struct zone_file *file, int64_t time_seconds);
