@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/plan/site_checks.h"
 
+#include "sync/fleet/objects/automatic_addresses.h"
 #include "sync/fleet/objects/object_kind.h"
 
 #include <limits.h>
@@ -133,12 +134,49 @@ static void add_addresses(json_t *addresses, struct bytes key, struct bytes valu
 	json_decref(service);
 }
 
+/* After a restore of the hub, a site may keep other addresses than the revision has. */
+static struct bytes service_at_site(struct workspace *work, const struct range_result *services,
+				    const struct fleet_revision *base,
+				    const struct revision_object *new)
+{
+	const struct revision_object *old = revision_find(base, new->key);
+
+	for (size_t i = 0; i < services->kv_count; i++)
+		if (bytes_equal(services->kvs[i].key, new->key))
+			return automatic_addresses_keep(work, new->value, (old ? old : new)->value,
+							services->kvs[i].value);
+	return new->value;
+}
+
+/* Adds the Service's addresses to those in use.  false: one of them is taken. */
+static bool take_addresses(json_t *used, struct bytes key, struct bytes service, char *message)
+{
+	json_t *wanted = json_object(), *owner;
+	const char *address;
+	bool is_free = true;
+
+	add_addresses(wanted, key, service);
+	json_object_foreach(wanted, address, owner)
+	{
+		if (!is_free || !json_object_get(used, address))
+			continue;
+		message_set(message,
+			    "%s needs the %s, which %s already uses at the site. Specify another "
+			    "address in one of the two Services",
+			    json_string_value(owner), address,
+			    json_string_value(json_object_get(used, address)));
+		is_free = false;
+	}
+	json_object_update_new(used, wanted);
+	return is_free;
+}
+
 bool site_check_addresses(const struct range_result *services, const struct fleet_revision *base,
 			  const struct fleet_revision *target,
 			  char ret_message[FLEET_MESSAGE_BYTES])
 {
-	json_t *used = json_object(), *wanted = json_object(), *key;
-	const char *address;
+	json_t *used = json_object();
+	struct workspace work;
 	bool is_free = true;
 
 	for (size_t i = 0; i < services->kv_count; i++) {
@@ -147,21 +185,16 @@ bool site_check_addresses(const struct range_result *services, const struct flee
 		if (!revision_find(base, kv->key) && !revision_find(target, kv->key))
 			add_addresses(used, kv->key, kv->value);
 	}
-	for (size_t i = 0; i < target->count && json_object_size(used); i++)
-		if (key_starts_with(target->objects[i].key, "services/specs/"))
-			add_addresses(wanted, target->objects[i].key, target->objects[i].value);
-	json_object_foreach(wanted, address, key)
-	{
-		if (!is_free || !json_object_get(used, address))
-			continue;
-		message_set(ret_message,
-			    "%s needs the %s, which %s already uses at the site. Specify another "
-			    "address in one of the two Services",
-			    json_string_value(key), address,
-			    json_string_value(json_object_get(used, address)));
-		is_free = false;
+	workspace_init(&work);
+	for (size_t i = 0; is_free && i < target->count; i++) {
+		const struct revision_object *new = &target->objects[i];
+
+		if (key_starts_with(new->key, SERVICE_KEYS))
+			is_free = take_addresses(used, new->key,
+						 service_at_site(&work, services, base, new),
+						 ret_message);
 	}
+	workspace_fini(&work);
 	json_decref(used);
-	json_decref(wanted);
 	return is_free;
 }

@@ -334,6 +334,9 @@ static void a_site_keeps_the_addresses_of_a_service(void **state)
 	assert_string_equal(field_of(hub_get(BERLIN WEB), "spec.sessionAffinity"), "ClientIP");
 	assert_string_equal(field_of(hub_get(BERLIN WEB), "spec.clusterIP"), "10.0.0.1");
 	assert_contains(json_at(hub_get(BERLIN WEB), "spec.ports"), "30001");
+	hub_put(FLEET_OBJECTS WEB "2", hub_get(BERLIN WEB));
+	pass(SETTLE_S);
+	assert_contains(site_summary("berlin"), "already uses at the site");
 }
 
 static void a_new_receipt_does_not_displace_that_of_the_site(void **state)
