@@ -61,14 +61,14 @@ void helm_publish(void)
 		helm_publish_correction();
 		return;
 	}
-	if (one_in(world.is_unattended ? 2 : 6))
+	if (one_in(world.is_unattended ? 3 : 6))
 		chart.image = IMAGE_FAILS + below(2);
 	if (one_in(6))
 		chart.database = 1 + below(GOOD_VALUES);
-	chart.has_job[MIGRATION] = !one_in(3);
+	chart.has_job[MIGRATION] = !one_in(world.is_unattended ? 2 : 3);
 	chart.has_job[PLAIN_JOB] = one_in(6);
-	chart.has_job[NOTIFICATION] = !is_broken(&chart) && one_in(3);
-	chart.waits = !is_broken(&chart) && one_in(2);
+	chart.has_job[NOTIFICATION] = !is_broken(&chart) && one_in(2);
+	chart.waits = !is_broken(&chart) && !one_in(3);
 	charts[++newest] = chart;
 }
 
@@ -135,6 +135,7 @@ void helm_run(void)
 		server_put_json(&world.hub, FLEET_OBJECTS, job_keys[NOTIFICATION], NULL);
 		world.model.helm_version = version;
 	}
+	world.changed_ms = world.now_ms;
 	world.model.helm_phase = (world.model.helm_phase + 1) % PHASES;
 }
 

@@ -9,6 +9,7 @@
 #include "tests/sim/fleet/rollbacks.h"
 #include "tests/sim/fleet/servers.h"
 #include "tests/sim/fleet/stages.h"
+#include "tests/sim/fleet/windows.h"
 
 static bool has_object_moved;
 
@@ -32,6 +33,8 @@ static void check_release(const struct sim_controller *controller, int placement
 	count_path(PATH_RELEASE);
 	if (controller->is_informed && !is_live(placement, new))
 		world_fail("F3", "revision %s does not have the fleet's objects", to);
+	if (world.changed_ms < world.model.released_ms[placement] && is_live(placement, old))
+		world_fail("F3", "%s replaces %s although nobody has changed an object", to, from);
 	for (int i = 0; i < OBJECTS; i++) {
 		bool is_deletable = old->objects[i].exists && catalog[i].kind != SIM_NAMESPACE;
 		bool is_removed = is_deletable && !new->objects[i].exists;
@@ -62,8 +65,8 @@ static void note_release(int placement, const struct rollout *rollout)
 	TEXT_SET(world.model.releases[placement][number].name, rollout->current);
 	world.model.releases[placement][number].sequence = rollout->sequence;
 	revision_named(rollout->current)->releases++;
-	if (strcmp(world.model.urgent[placement], rollout->current) != 0)
-		world.model.urgent[placement][0] = 0;
+	windows_note_release(placement, world.model.releases[placement][number - 1].name,
+			     rollout->current);
 	memset(world.model.skips_away[placement], 0, sizeof(world.model.skips_away[placement]));
 	world.model.approved_removals[placement][0] = 0;
 	world.model.is_stage_approved[placement] = false;

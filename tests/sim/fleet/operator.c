@@ -76,6 +76,7 @@ void operator_write_object(int index, struct sim_object object)
 			    object.fields[1], object.is_moved ? ", for the other Placement" : "");
 	else
 		world_trace("  fleet: %s is deleted", catalog[index].key);
+	world.changed_ms = world.now_ms;
 	if (object.is_moved)
 		invariants_note_move();
 	apiserver_write(&world.hub, FLEET_OBJECTS, index, object);

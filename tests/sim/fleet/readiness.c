@@ -58,15 +58,14 @@ static bool is_proven(const struct receipt *receipt)
 	       !receipt->awaited.count;
 }
 
-bool readiness_may_have_failed(const struct sim_site *site, int placement)
+bool readiness_may_have_failed(const struct sim_controller *controller, const struct sim_site *site,
+			       int placement)
 {
 	const struct readiness *record = readiness_of(site, placement);
 
-	/* The last term allows for a controller that has not heard of a recovery yet. */
 	return world.now_ms + CLOCK_SKEW_MS - record->receipt.delivered_ms >= RECEIPT_GRACE_MS &&
 	       (record->health != HEALTH_READY || record->relapses >= RELAPSES_TO_FAIL ||
-		!is_proven(&record->receipt) || !record->was_seen_ready[0] ||
-		!record->was_seen_ready[1]);
+		!is_proven(&record->receipt) || !controller->is_informed);
 }
 
 static bool runs_crashing_image(const struct sim_site *site, int placement)

@@ -19,7 +19,8 @@ struct readiness {
 /* Call it whenever a controller may see the twins. */
 void readiness_update(void);
 const struct readiness *readiness_of(const struct sim_site *site, int placement);
-bool readiness_may_have_failed(const struct sim_site *site, int placement);
+bool readiness_may_have_failed(const struct sim_controller *controller, const struct sim_site *site,
+			       int placement);
 
 void readiness_note_idle(const struct sim_controller *controller);
 /* The controller has lost its memory. */

@@ -5,7 +5,6 @@
 #include "tests/sim/fleet/controllers.h"
 #include "tests/sim/fleet/helm.h"
 #include "tests/sim/fleet/invariants.h"
-#include "tests/sim/fleet/rollbacks.h"
 #include "tests/sim/fleet/servers.h"
 
 static bool was_rebased[SITES_MAX][PLACEMENTS]; /* since the last restore */
@@ -93,5 +92,5 @@ void recovery_check_rebase(const struct delivery *delivery)
 	if (!world.model.decided_ms[placement])
 		history->release[placement] = repetition;
 	was_rebased[delivery->site->index][placement] = true;
-	rollbacks_forget(delivery->site);
+	invariants_note_lost_receipt(delivery->site);
 }

@@ -14,6 +14,7 @@ struct course {
 	const struct known_revision *path[PATH_MAX_LENGTH]; /* the deliveries, in their order */
 	int length;
 	int proven; /* the length when the site was last ready in a stage that had passed, or 0 */
+	const struct known_revision *goal; /* of the last delivery */
 	const struct known_revision *rejected;
 	int rejected_releases; /* how often that revision had been released */
 	int64_t expected_ms;   /* since when nothing has stood in the way of a rollback, or 0 */
@@ -63,7 +64,7 @@ static void check_rollback(const struct delivery *delivery, const struct course 
 
 	if (!world.model.placements[delivery->placement].rolls_back)
 		delivery_fail(delivery, "F14", "rolls back although the Placement halts", "");
-	if (!readiness_may_have_failed(delivery->site, delivery->placement))
+	if (!readiness_may_have_failed(delivery->controller, delivery->site, delivery->placement))
 		delivery_fail(delivery, "F14", "rolls back a site that has not failed", "");
 	readiness_check_failure(delivery->controller, delivery->site, delivery->placement);
 	if (!returns_to(delivery, good))
@@ -100,21 +101,27 @@ bool rollbacks_has_rejected(const struct sim_site *site, int placement, const ch
 void rollbacks_check_beginning(const struct delivery *delivery)
 {
 	struct course *course = &courses[delivery->site->index][delivery->placement];
+	const struct known_revision *failed;
 
-	if (!is_in_twin(course, &delivery->before) || course->length == PATH_MAX_LENGTH)
+	if (!is_in_twin(course, &delivery->before) || delivery->base == &empty_revision ||
+	    course->length == PATH_MAX_LENGTH)
 		*course = (struct course){0};
 	course->expected_ms = 0;
 	if (delivery->is_rollback)
 		check_rollback(delivery, course);
-	if (rollbacks_has_rejected(delivery->site, delivery->placement, delivery->name)) {
+	if (rollbacks_has_rejected(delivery->site, delivery->placement, delivery->goal.name)) {
 		if (!is_reset(delivery))
 			delivery_fail(delivery, "F14", "tries a rejected release again", "");
 		count_path(PATH_RETRY);
 	}
 	if (course->length && delivery->target == delivery->base)
 		return;
-	course->rejected = delivery->is_rollback ? delivery->base : NULL;
-	course->rejected_releases = delivery->base->releases;
+	failed = course->goal ? course->goal : delivery->base;
+	world.result->paths[PATH_REPLAY_UNDONE] +=
+		delivery->is_rollback && failed != delivery->base;
+	course->rejected = delivery->is_rollback ? failed : NULL;
+	course->rejected_releases = failed->releases;
+	course->goal = revision_named(delivery->goal.name);
 	course->path[course->length++] = delivery->target;
 }
 
@@ -146,7 +153,10 @@ void rollbacks_note_idle(const struct sim_controller *controller)
 			if (course->proven == course->length || course->rejected ||
 			    !is_undisturbed(site, i) ||
 			    !record->was_seen_ready[controller - world.controllers] ||
-			    record->relapses)
+			    record->relapses ||
+			    (stage_soaks(i, stage_of(site, i)) &&
+			     world.now_ms - record->receipt.delivered_ms <
+				     DEADLINE_MS + 2 * SOAK_MS))
 				continue;
 			rollout = hub_rollout(i);
 			if (!strcmp(passed_revision(&rollout, i, stage_of(site, i)),

@@ -24,10 +24,12 @@ static void write_status(struct sim_site *site, const char *prefix, const char *
 
 static enum sim_health health_of(const struct sim_site *site, int index, int image)
 {
-	if (image == IMAGE_FAILS)
+	bool is_replaced = index != DATABASE && world.now_ms < site->pods_ready_ms;
+
+	if (image == IMAGE_FAILS || (is_replaced && site->do_pods_fail))
 		return HEALTH_FAILED;
 	if (image == IMAGE_HANGS || (image == IMAGE_CRASHES && world.now_ms / CRASH_MS % 2) ||
-	    (index != DATABASE && world.now_ms < site->pods_ready_ms))
+	    is_replaced)
 		return HEALTH_PROGRESSING;
 	return HEALTH_READY;
 }

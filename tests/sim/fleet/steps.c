@@ -283,6 +283,46 @@ static void upgrade_chart(void)
 	helm_publish();
 }
 
+static void upgrade_and_wait(void)
+{
+	upgrade_chart();
+	for (int ticks = below(60); ticks && !helm_is_done(); ticks--) {
+		world_tick(2000);
+		operator_approve(0);
+	}
+	world_pass_calmly(below(8));
+}
+
+/* The site's Pods fail while it catches up on the hooks. */
+static void miss_upgrade_and_fail(void)
+{
+	struct sim_site *site = &world.sites[world.site_count - 1];
+
+	world_trace("  %s misses an upgrade, and then fails", site->name);
+	site->is_cut = true;
+	upgrade_and_wait();
+	site->is_cut = false;
+	site->pods_ready_ms = world.now_ms + DEADLINE_MS;
+	site->do_pods_fail = true;
+	world_pass_calmly(20);
+	site->do_pods_fail = false;
+}
+
+/* The windows close while one upgrade follows another. */
+static void upgrade_at_dawn(void)
+{
+	upgrade_chart();
+	for (int ticks = 0; ticks < 20 && !helm_is_done(); ticks++)
+		world_tick(2000);
+	EACH_SITE (site) {
+		struct site_model model = world.model.sites[site->index];
+
+		model.window = windows_just_closed();
+		operator_write_site(site, model);
+	}
+	upgrade_and_wait();
+}
+
 /* --- people at the sites ---------------------------------------------------------------------- */
 
 static void edit_locally(void)
@@ -416,14 +456,8 @@ static void lose_one_release(void)
 static void lose_upgrades(void)
 {
 	recovery_back_up_hub();
-	for (int upgrades = 1 + below(2); upgrades; upgrades--) {
-		upgrade_chart();
-		for (int ticks = below(60); ticks && !helm_is_done(); ticks--) {
-			world_tick(2000);
-			operator_approve(0);
-		}
-		world_pass_calmly(below(8));
-	}
+	for (int upgrades = 1 + below(2); upgrades; upgrades--)
+		upgrade_and_wait();
 	recovery_restore_hub();
 }
 
@@ -456,7 +490,7 @@ static void back_up_or_restore_site(void)
 /* --- choosing steps --------------------------------------------------------------------------- */
 
 /* In runs with Helm, no step destroys the data of a site, so each hook must run exactly once. */
-enum step_runs { ALL_RUNS, UNATTENDED, WITH_HELM, WITHOUT_HELM };
+enum step_runs { ALL_RUNS, UNATTENDED, WITH_HELM, WITHOUT_HELM, UNATTENDED_HELM };
 
 /* A run leaves out each optional kind half of the time, so that the others reach deeper states. */
 static const struct {
@@ -501,6 +535,8 @@ static const struct {
 	{recover, 2, true, ALL_RUNS},
 	{lose_one_release, 1, true, WITH_HELM},
 	{lose_upgrades, 3, true, WITH_HELM},
+	{miss_upgrade_and_fail, 4, true, UNATTENDED_HELM},
+	{upgrade_at_dawn, 2, true, UNATTENDED_HELM},
 	{upgrade_chart, 12, false, WITH_HELM},
 	{wait_calmly, 3, false, WITH_HELM},
 };
@@ -511,7 +547,8 @@ static int weights[KINDS], total_weight;
 
 void steps_begin(void)
 {
-	const bool applies[] = {true, world.is_unattended, world.has_helm, !world.has_helm};
+	const bool applies[] = {true, world.is_unattended, world.has_helm, !world.has_helm,
+				world.is_unattended && world.has_helm};
 	bool has_windows = world.is_unattended && one_in(3);
 
 	for (size_t i = 0; i < KINDS; i++) {

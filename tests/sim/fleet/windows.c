@@ -30,6 +30,12 @@ struct window_model windows_choose(void)
 	return window;
 }
 
+struct window_model windows_just_closed(void)
+{
+	return (struct window_model){DAILY, (int)((world.now_ms / MINUTE_MS - 60) % DAY_MINUTES),
+				     60};
+}
+
 json_t *windows_annotation(struct window_model window)
 {
 	int from = (window.start + ZONE_MINUTES) % DAY_MINUTES;
@@ -57,31 +63,53 @@ int64_t windows_wait_ms(const struct sim_site *site)
 	return wait_ms(world.model.sites[site->index].window, world.now_ms);
 }
 
-static bool has_application(const struct known_revision *revision)
+/* A site without a workload only gets further objects. */
+static bool is_installation(const struct delivery *delivery)
 {
-	for (int i = 0; i < OBJECTS; i++)
-		if (revision->objects[i].exists && catalog[i].kind != SIM_NAMESPACE)
-			return true;
-	return false;
+	for (int i = 0; i < OBJECTS; i++) {
+		const struct sim_object *old = &delivery->base->objects[i],
+					*new = &delivery->target->objects[i];
+
+		if (old->exists &&
+		    (catalog[i].kind == SIM_DEPLOYMENT || !object_has_same_fields(old, new)))
+			return false;
+	}
+	return !delivery->before.recovering;
 }
 
 /* The operator has taken back a release with which the site is not well. */
 static bool is_revert(const struct delivery *delivery)
 {
 	return delivery->target != delivery->base &&
-	       delivery->target->was_ready_at[delivery->site->index] &&
-	       readiness_may_have_failed(delivery->site, delivery->placement);
+	       (delivery->target->releases > 1 ||
+		delivery->target->was_ready_at[delivery->site->index]) &&
+	       readiness_may_have_failed(delivery->controller, delivery->site, delivery->placement);
 }
 
-/* Helm changes the application after its hook, and deletes a hook that has finished. */
+/* Helm changes the application after its migration, and then runs and deletes its other hook. */
+static bool is_same_upgrade(const struct known_revision *from, const struct known_revision *to)
+{
+	return from->jobs[MIGRATION].version > chart_version(from) ||
+	       (from != to && has_same_content(from, to) &&
+		from->jobs[MIGRATION].version == to->jobs[MIGRATION].version);
+}
+
 static bool finishes_upgrade(const struct delivery *delivery)
 {
-	if (delivery->target != delivery->base &&
-	    has_same_content(delivery->base, delivery->target) &&
-	    !starts_job(delivery->base, delivery->target))
-		return starts_job(delivery->target, delivery->base);
-	return delivery->base->jobs[MIGRATION].version > chart_version(delivery->base) &&
-	       world.now_ms - delivery->before.delivered_ms < DEADLINE_MS + CLOCK_SKEW_MS;
+	const struct known_revision *base = delivery->base, *target = delivery->target;
+
+	return world.has_helm && is_same_upgrade(base, target) &&
+	       ((has_same_content(base, target) && !starts_job(base, target)) ||
+		world.now_ms - delivery->before.delivered_ms < DEADLINE_MS + CLOCK_SKEW_MS);
+}
+
+void windows_note_release(int placement, const char *from, const char *to)
+{
+	if (!strcmp(world.model.urgent[placement], from) && world.has_helm &&
+	    is_same_upgrade(revision_named(from), revision_named(to)))
+		TEXT_SET(world.model.urgent[placement], to);
+	else if (strcmp(world.model.urgent[placement], to) != 0)
+		world.model.urgent[placement][0] = 0;
 }
 
 void windows_check_beginning(const struct delivery *delivery)
@@ -103,7 +131,6 @@ void windows_check_beginning(const struct delivery *delivery)
 		count_path(PATH_IN_WINDOW);
 	else if (!strcmp(urgent, delivery->goal.name))
 		count_path(PATH_URGENT);
-	else if (has_application(delivery->base) && !is_revert(delivery) &&
-		 !finishes_upgrade(delivery))
+	else if (!is_installation(delivery) && !is_revert(delivery) && !finishes_upgrade(delivery))
 		delivery_fail(delivery, "F13", "begins outside the window", "");
 }

@@ -55,6 +55,7 @@
 	X(RETRY, "rejected releases that a reset tried again") \
 	X(JOB, "Jobs and hooks that ran") \
 	X(REPLAY, "deliveries of a missed hook") \
+	X(REPLAY_UNDONE, "rollbacks on the way to a missed hook") \
 	X(HUB_RESTORE, "restores of the hub") \
 	X(REPEATED, "sites whose lost release was repeated") \
 	X(DECIDED, "sites that a decision took off a lost release") \
@@ -124,6 +125,7 @@ struct sim_site {
 	bool is_stalled; /* Messages wait, and the hub does not notice. */
 	bool is_connected;
 	bool is_manager_down;
+	bool do_pods_fail;     /* Their replacement reports a failure. */
 	int minor;	       /* of its Kubernetes */
 	int64_t pods_ready_ms; /* Until then, a Pod of each main workload is being replaced. */
 	bool is_old_release;   /* It does not check its receipts, and reports an old count. */
@@ -222,6 +224,7 @@ struct world {
 	bool has_helm;		/* Only Helm changes the first Placement's objects. */
 	bool is_loss_unnoticed; /* Nobody repeats the upgrades that a restore has lost. */
 	int64_t last_fault_ms;	/* when a request last failed or was disturbed */
+	int64_t changed_ms;	/* when the operator last changed an object of the fleet */
 	int uids;
 };
 
