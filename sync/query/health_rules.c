@@ -310,6 +310,5 @@ struct object_health health_rules_guess(const json_t *object)
 	    object_json_at(object, "status.state"))
 		health = by_tests(json_object_get(health_rules_shipped(), "otherKinds"), object);
 	health.is_unjudged = true;
-	health.may_be_stale = false;
 	return health;
 }

@@ -181,15 +181,21 @@ static struct object_health of_other(const json_t *object)
 {
 	const json_t *stalled = true_condition(object, "Stalled");
 	const json_t *reconciling = true_condition(object, "Reconciling");
+	const json_t *condition = object_json_condition(object, "Ready");
+	const json_t *status = json_object_get(object, "status");
+	struct object_health health;
 
 	if (stalled && !object_health_is_stale(object, stalled))
 		return because_of(OBJECT_FAILED, stalled);
 	if (reconciling)
 		return because_of(OBJECT_PROGRESSING, reconciling);
-	if (stalled || object_health_is_stale(object, object_json_condition(object, "Ready")))
+	if (stalled || object_health_is_stale(object, condition))
 		return because(OBJECT_PROGRESSING, OBJECT_NOT_OBSERVED);
-	return object_json_condition(object, "Ready") ? by_condition(object, "Ready")
-						      : health_rules_guess(object);
+	health = condition ? by_condition(object, "Ready") : health_rules_guess(object);
+	health.may_be_stale = health.state == OBJECT_READY && json_object_size(status) &&
+			      !json_is_integer(json_object_get(status, "observedGeneration")) &&
+			      !json_is_integer(json_object_get(condition, "observedGeneration"));
+	return health;
 }
 
 static const struct kind_judge {

@@ -26,7 +26,7 @@ struct object_health {
 	 * object, so escape it for a terminal. */
 	char reason[OBJECT_HEALTH_REASON_BYTES];
 	bool is_unjudged;  /* The object could have failed without any sign that is known here. */
-	bool may_be_stale; /* A rule found it ready, by a status that names no generation. */
+	bool may_be_stale; /* It is ready by a status that names no generation. */
 };
 
 /* Zeroed memory selects the shipped rules, and judges each object by itself. */

@@ -147,13 +147,13 @@ static uint8_t mark_of(struct workspace *work, struct judged_site site,
 		return mark | MARK_PROGRESSING | MARK_UNKNOWN;
 	health = judge(&site, json);
 	json_decref(json);
-	/* Built-in kinds without a rule, whose keys name no group, cannot fail. */
-	if (health.is_unjudged && memchr(group.data, '.', group.size))
-		mark |= NOTE_UNJUDGED;
+	/* Only the keys of custom resources name a group. */
+	if (memchr(group.data, '.', group.size))
+		mark |= (health.is_unjudged ? NOTE_UNJUDGED : 0) |
+			(health.may_be_stale ? NOTE_MAY_BE_STALE : 0);
 	if (health.state != OBJECT_READY)
 		mark |= health.state == OBJECT_FAILED ? MARK_FAILED : MARK_PROGRESSING;
-	return mark | (site.has_read_job ? NOTE_HAS_JOB : 0) |
-	       (health.may_be_stale ? NOTE_MAY_BE_STALE : 0);
+	return mark | (site.has_read_job ? NOTE_HAS_JOB : 0);
 }
 
 /* Returns the index at which the next batch begins. */

@@ -183,6 +183,10 @@ static void a_kind_without_a_rule_is_not_ready_if_it_reports_failure(void **stat
 	assert_ready(widget(CONDITIONS(AT(1, "Failed", "False", ""))));
 	assert_ready(widget(CONDITIONS(JOB_FAILED "," IS("Ready", "True", ""))));
 	assert_false(widget(CONDITIONS(IS("Ready", "True", ""))).is_unjudged);
+	assert_true(widget(CONDITIONS(IS("Ready", "True", ""))).may_be_stale);
+	assert_true(widget("'phase':'Running'").may_be_stale);
+	assert_false(widget(CONDITIONS(AT(2, "Ready", "True", ""))).may_be_stale);
+	assert_false(widget("'observedGeneration':2").may_be_stale);
 }
 
 static void own_rules_test_fields_and_precede_all_others(void **state)
