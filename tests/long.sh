@@ -69,6 +69,10 @@ part twin_boundary tests/fleet/twin/boundary.sh
 part twin_boundary_etcd env HUB=etcd tests/fleet/twin/boundary.sh writes
 part fleet_delivery tests/fleet/delivery.sh
 part fleet_delivery_etcd env HUB=etcd tests/fleet/delivery.sh
+part fleet_health tests/fleet/health.sh
+part fleet_differences tests/fleet/differences.sh
+part fleet_hub_restore tests/fleet/hub_restore.sh
+part fleet_hub_upgrade tests/fleet/hub_upgrade.sh
 part fleet_clients tests/fleet/clients.sh
 part fleet_charts tests/fleet/charts.sh
 part fleet_charts_late tests/fleet/charts.sh --late

@@ -20,6 +20,10 @@ part fleet_gates_etcd env HUB=etcd tests/fleet/gates.sh
 part fleet_kinds tests/fleet/kinds.sh
 part fleet_values tests/fleet/values.sh
 part fleet_api_services tests/fleet/api_services.sh
+part fleet_health tests/fleet/health.sh
+part fleet_differences tests/fleet/differences.sh
+part fleet_hub_restore tests/fleet/hub_restore.sh
+part fleet_hub_upgrade tests/fleet/hub_upgrade.sh
 part fleet_clients tests/fleet/clients.sh
 part fleet_charts tests/fleet/charts.sh
 part fleet_charts_late tests/fleet/charts.sh --late
