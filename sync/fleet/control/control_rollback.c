@@ -208,6 +208,17 @@ static void reject(const struct site_slot *slot, struct receipt_notes *notes)
 			notes->rejected_object = slot->marked->objects[i].facts.identity;
 }
 
+/* A site that is behind gets a pre-upgrade hook together with the workloads that precede it. */
+static bool prepares_upgrade(const struct site_delivery *delivery)
+{
+	const struct revision_object *job =
+		rollback_find_preparation(delivery->base, delivery->target);
+
+	return job && (rollback_has_same_workloads(delivery->base, delivery->target) ||
+		       (job->facts.is_hook_run &&
+			job_list_has(&delivery->receipt.awaited, job->facts.identity)));
+}
+
 void control_begin_undoable(struct fleet_controller *controller, struct workspace *work,
 			    const struct site_slot *slot, struct site_delivery *delivery)
 {
@@ -223,8 +234,7 @@ void control_begin_undoable(struct fleet_controller *controller, struct workspac
 	if (!strcmp(delivery->revision, slot->receipt.revision))
 		return;
 	notes->rejected = notes->rejected_object = 0;
-	if (rollback_find_preparation(delivery->base, delivery->target) &&
-	    rollback_has_same_workloads(delivery->base, delivery->target))
+	if (prepares_upgrade(delivery))
 		TEXT_SET(notes->prepared, delivery->revision);
 	if (!notes->good[0] || !strcmp(notes->good, slot->receipt.revision))
 		return;

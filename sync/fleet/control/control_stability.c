@@ -20,14 +20,18 @@ bool control_is_soaking(const struct site_slot *slot, int64_t now_ms)
 {
 	const struct tracked_placement *placement = slot->placement;
 	int64_t soak_ms = control_soak_ms(slot);
+	bool is_recent = soak_ms && llabs(now_ms - slot->receipt.delivered_ms) <
+					    placement->spec.deadline_ms + soak_ms;
 
 	if (stability_is_unsettled(&slot->stability, soak_ms, now_ms))
 		return true;
-	if (llabs(now_ms - slot->stability.ready_ms) < soak_ms &&
-	    llabs(now_ms - slot->receipt.delivered_ms) < placement->spec.deadline_ms + soak_ms)
+	if (is_recent && llabs(now_ms - slot->stability.ready_ms) < soak_ms)
 		return true;
-	return !rollout_has_passed(&placement->rollout, (size_t)slot->stage) &&
-	       !strcmp(slot->receipt.revision, placement->rollout.current) &&
+	if (rollout_has_passed(&placement->rollout, (size_t)slot->stage) ||
+	    strcmp(slot->receipt.revision, placement->rollout.current) != 0)
+		return false;
+	/* The news of a relapse during the soak time can arrive after its end. */
+	return is_recent ||
 	       llabs(now_ms - placement->rollout.stages[slot->stage].soak_since_ms) < soak_ms;
 }
 

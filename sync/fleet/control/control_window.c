@@ -95,6 +95,7 @@ static bool continues_upgrade(const struct site_slot *slot, int64_t now_ms)
 
 	return log->count && log->runs[log->count - 1].cause == CAUSE_UPGRADE &&
 	       hook_log_end(log) == slot->receipt.sequence &&
+	       !strcmp(slot->receipt.notes.prepared, slot->receipt.revision) &&
 	       llabs(now_ms - slot->receipt.delivered_ms) < slot->placement->spec.deadline_ms;
 }
 
@@ -129,7 +130,8 @@ static bool ignores_hours(const struct site_slot *slot, struct rollout_target ta
 
 	if (!receipt->sequence)
 		return true;
-	if (hook_log_is_ahead(&rollout->hooks, receipt, target.sequence))
+	/* In a recovery, the receipt names only a part of what the site runs. */
+	if (receipt->recovering || hook_log_is_ahead(&rollout->hooks, receipt, target.sequence))
 		return is_urgent;
 	/* A later change of the ConfigMap `site` makes no release that would end the urgency. */
 	if (!strcmp(target.revision, receipt->revision))

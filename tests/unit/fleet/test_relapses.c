@@ -56,6 +56,18 @@ static void a_site_must_stay_ready_after_a_relapse(void **state)
 	assert_string_equal(status("phase"), "Complete");
 }
 
+static void a_relapse_that_is_seen_just_after_the_soak_time_still_counts(void **state)
+{
+	(void)state;
+	put_stages(",'soak':'5m'", "");
+	release("2");
+	hub.now_ms += 300000;
+	run_deployment(BERLIN WEB, true);
+	relapse(5, SETTLE_S);
+	assert_true(has_image(OSLO WEB, "1"));
+	assert_status("must stay ready");
+}
+
 static void scaling_neither_fails_a_site_nor_extends_the_soak_time(void **state)
 {
 	(void)state;
@@ -208,6 +220,8 @@ int main(void)
 				       begin_web),
 		cmocka_unit_test_setup(a_site_must_stay_ready_after_a_relapse, begin_web),
 		cmocka_unit_test_setup(scaling_neither_fails_a_site_nor_extends_the_soak_time,
+				       begin_web),
+		cmocka_unit_test_setup(a_relapse_that_is_seen_just_after_the_soak_time_still_counts,
 				       begin_web),
 		cmocka_unit_test_setup(the_relapses_of_one_incident_count_once, begin_web),
 		cmocka_unit_test_setup(a_workload_that_keeps_crashing_fails_until_it_is_calm,
