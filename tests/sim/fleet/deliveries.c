@@ -81,7 +81,8 @@ static void check_stage(const struct delivery *delivery)
 			     : world.model.passed_release[placement][stage_slot(placement, stage)];
 	if (delivery->before.revision[0] && release < history->release[placement])
 		delivery_fail(delivery, "F7", "goes back to an earlier release", "");
-	history->release[placement] = release;
+	if (!strcmp(delivery->goal.name, delivery->name))
+		history->release[placement] = release;
 	world.result->paths[PATH_EARLIER] += !is_current;
 }
 

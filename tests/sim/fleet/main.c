@@ -104,6 +104,24 @@ static uint64_t run_seeds(const struct options *options)
 	return failed;
 }
 
+/* The same steps must pass with the guard in place. */
+static bool reveals_mistake(struct run_plan plan)
+{
+	struct run_result failure;
+
+	fleet_mistakes = 1U << plan.sought;
+	if (passes(&plan) || strcmp(result->invariant, mistakes[plan.sought].invariant) != 0)
+		return false;
+	failure = *result;
+	fleet_mistakes = 0;
+	for (int i = failure.step + 1; i < STEPS; i++)
+		plan.skips[i] = true;
+	if (!passes(&plan))
+		return false;
+	*result = failure;
+	return true;
+}
+
 /* Each mistake must violate its own invariant within the given seeds. */
 static uint64_t find_mistakes(const struct options *options)
 {
@@ -113,9 +131,9 @@ static uint64_t find_mistakes(const struct options *options)
 		struct run_plan plan = options->plan;
 		uint64_t end = plan.seed + options->runs;
 
-		fleet_mistakes = 1U << i;
-		while (plan.seed < end &&
-		       (passes(&plan) || strcmp(result->invariant, mistakes[i].invariant) != 0))
+		plan.sought = i;
+		plan.skips_convergence = true;
+		while (plan.seed < end && !reveals_mistake(plan))
 			plan.seed++;
 		printf("%s: ", mistakes[i].name);
 		if (plan.seed < end)
@@ -164,11 +182,12 @@ static bool read_steps(char *text, struct run_plan *plan)
 	return true;
 }
 
-static bool read_mistake(const char *name)
+static bool read_mistake(const char *name, struct run_plan *plan)
 {
 	for (unsigned i = 0; i < FLEET_MISTAKE_COUNT; i++)
 		if (!strcmp(mistakes[i].name, name)) {
 			fleet_mistakes |= 1U << i;
+			plan->sought = i;
 			return true;
 		}
 	return false;
@@ -192,7 +211,7 @@ static bool read_options(int argc, char **argv, struct options *options)
 		if (letter == '?' || (letter == 's' && !read_number(optarg, &options->plan.seed)) ||
 		    (letter == 'r' && !read_number(optarg, &options->runs)) ||
 		    (letter == 'k' && !read_steps(optarg, &options->plan)) ||
-		    (letter == 'm' && !read_mistake(optarg)))
+		    (letter == 'm' && !read_mistake(optarg, &options->plan)))
 			return false;
 		options->plan.is_traced |= letter == 't';
 		options->shrinks |= letter == 'h';
@@ -204,7 +223,7 @@ static bool read_options(int argc, char **argv, struct options *options)
 
 int main(int argc, char **argv)
 {
-	struct options options = {.plan.seed = 1, .runs = 1};
+	struct options options = {.plan = {.seed = 1, .sought = FLEET_MISTAKE_COUNT}, .runs = 1};
 	uint64_t total, failed, missed;
 
 	if (!read_options(argc, argv, &options)) {

@@ -93,7 +93,10 @@ void readiness_note_idle(const struct sim_controller *controller)
 			} else if (record->health == HEALTH_READY) {
 				record->was_seen_ready[index] = true;
 			} else if (record->was_seen_ready[index] && !stage_of(site, i) &&
-				   stage_soaks(i, 0) && runs_crashing_image(site, i)) {
+				   stage_soaks(i, 0) &&
+				   world.now_ms + CLOCK_SKEW_MS - record->receipt.delivered_ms <
+					   DEADLINE_MS + SOAK_MS &&
+				   runs_crashing_image(site, i)) {
 				record->seen_crash_ms[index] = world.now_ms;
 			}
 		}

@@ -22,7 +22,6 @@ simulate() {
 flags=(--seed "$first" --runs "$runs" --shrink)
 [ "$runs" -lt 200 ] || flags+=(--all-paths)
 simulate "${flags[@]}"
-for seed in 5004 9222; do simulate --seed $seed; done # Both restore a hub whose sites are ahead.
 simulate --find-mistakes --runs 100
 if [[ $(FLEET_ASSERTS=1 "$program" --mistake no-cas --seed 1 --runs 4 2>&1) == *Assertion* ]]; then
 	passed=$((passed + 1))

@@ -2,6 +2,7 @@
 #include "tests/sim/fleet/steps.h"
 
 #include "tests/sim/fleet/controllers.h"
+#include "tests/sim/fleet/episodes.h"
 #include "tests/sim/fleet/helm.h"
 #include "tests/sim/fleet/invariants.h"
 #include "tests/sim/fleet/operator.h"
@@ -23,8 +24,9 @@ static int some_placement(void)
 
 /* --- the operator ----------------------------------------------------------------------------- */
 
-static void change_object_at(int index)
+static void change_object(void)
 {
+	int index = below(OBJECTS);
 	struct sim_object object = fleet_object(index);
 
 	if (!object.exists || catalog[index].kind == SIM_NAMESPACE || object.is_of_chart)
@@ -33,12 +35,7 @@ static void change_object_at(int index)
 	operator_write_object(index, object);
 }
 
-static void change_object(void)
-{
-	change_object_at(below(OBJECTS));
-}
-
-static void set_bad_image(void)
+void set_bad_image(void)
 {
 	int index = main_workload(world.has_helm || some_placement());
 	struct sim_object object = fleet_object(index);
@@ -67,6 +64,16 @@ static void delete_object(void)
 	object.selector ^= catalog[index].kind == SIM_DEPLOYMENT && one_in(2);
 	if (one_in(2))
 		operator_write_object(index, object);
+}
+
+static void change_selector(void)
+{
+	int index = main_workload(some_placement());
+	struct sim_object object = fleet_object(index);
+
+	object.selector ^= 1;
+	operator_write_object(index, (struct sim_object){0});
+	operator_write_object(index, object);
 }
 
 /* Deletes the namespace, or everything in it, as an empty directory in Git does. */
@@ -107,7 +114,7 @@ static struct placement_model some_spec(void)
 	model.replaces_existing = one_in(3);
 	model.selector = one_in(2) ? SELECT_ALL : SELECT_SHOPS;
 	model.max_concurrent = one_in(3);
-	model.max_failed = one_in(4);
+	model.max_failed = one_in(world.is_unattended ? 2 : 4);
 	model.min_ready_percent = one_in(4) ? 100 : 50;
 	model.has_images = world.has_kubelets && !one_in(4);
 	model.rolls_back = world.is_unattended && !one_in(4);
@@ -258,71 +265,6 @@ static void replace_pods(void)
 	site->reconciled = 0;
 }
 
-static void wait_calmly(void)
-{
-	world_pass_calmly(one_in(4) ? 40 : 8);
-}
-
-/* A rollback needs a good release, a bad one, and time. */
-static void release_good_and_bad(void)
-{
-	for (int i = 0; i < PLACEMENTS; i++)
-		operator_apply_manifests(i);
-	world_pass_calmly(8);
-	set_bad_image();
-	wait_calmly();
-	EACH_SITE (site)
-		for (int i = 0; i < PLACEMENTS; i++)
-			if (end_receipt(&site->twin, i).notes.rejected && one_in(4))
-				operator_request(i, site, REQUEST_RESET);
-}
-
-static void upgrade_chart(void)
-{
-	world.is_loss_unnoticed = false;
-	helm_publish();
-}
-
-static void upgrade_and_wait(void)
-{
-	upgrade_chart();
-	for (int ticks = below(60); ticks && !helm_is_done(); ticks--) {
-		world_tick(2000);
-		operator_approve(0);
-	}
-	world_pass_calmly(below(8));
-}
-
-/* The site's Pods fail while it catches up on the hooks. */
-static void miss_upgrade_and_fail(void)
-{
-	struct sim_site *site = &world.sites[world.site_count - 1];
-
-	world_trace("  %s misses an upgrade, and then fails", site->name);
-	site->is_cut = true;
-	upgrade_and_wait();
-	site->is_cut = false;
-	site->pods_ready_ms = world.now_ms + DEADLINE_MS;
-	site->do_pods_fail = true;
-	world_pass_calmly(20);
-	site->do_pods_fail = false;
-}
-
-/* The windows close while one upgrade follows another. */
-static void upgrade_at_dawn(void)
-{
-	upgrade_chart();
-	for (int ticks = 0; ticks < 20 && !helm_is_done(); ticks++)
-		world_tick(2000);
-	EACH_SITE (site) {
-		struct site_model model = world.model.sites[site->index];
-
-		model.window = windows_just_closed();
-		operator_write_site(site, model);
-	}
-	upgrade_and_wait();
-}
-
 /* --- people at the sites ---------------------------------------------------------------------- */
 
 static void edit_locally(void)
@@ -434,33 +376,6 @@ static void back_up_or_restore_hub(void)
 		recovery_restore_hub();
 }
 
-/* The backup has answers that are still fresh after the restore, although a release lies between. */
-static void lose_one_release(void)
-{
-	change_object_at(TILL);
-	for (int i = 0; i < 3; i++)
-		world_tick(1000);
-	servers_sync();
-	EACH_SITE (site)
-		site_reconcile(site);
-	servers_sync();
-	recovery_back_up_hub();
-	change_object_at(TILL);
-	for (int i = 0; i < 10; i++)
-		world_tick(1000);
-	EACH_SITE (site)
-		site->is_stalled |= one_in(2);
-	recovery_restore_hub();
-}
-
-static void lose_upgrades(void)
-{
-	recovery_back_up_hub();
-	for (int upgrades = 1 + below(2); upgrades; upgrades--)
-		upgrade_and_wait();
-	recovery_restore_hub();
-}
-
 static void recover(void)
 {
 	recovery_run_command(some_placement());
@@ -510,6 +425,7 @@ static const struct {
 	{break_site, 5, false, ALL_RUNS},
 	{set_bad_image, 3, true, ALL_RUNS},
 	{delete_object, 4, true, WITHOUT_HELM},
+	{change_selector, 1, true, WITHOUT_HELM},
 	{delete_everything, 1, true, WITHOUT_HELM},
 	{move_object, 4, true, WITHOUT_HELM},
 	{change_spec, 2, true, ALL_RUNS},
@@ -541,9 +457,46 @@ static const struct {
 	{wait_calmly, 3, false, WITH_HELM},
 };
 
+#define REVEALING_WEIGHT 40
 #define KINDS (sizeof(kinds) / sizeof(*kinds))
 
 static int weights[KINDS], total_weight;
+
+/* The search for one of these mistakes favors the step that can reveal it. */
+static void (*const revealing[FLEET_MISTAKE_COUNT + 1])(void) = {
+	[FLEET_MISTAKE_TWO_OWNERS] = move_object,
+	[FLEET_MISTAKE_NO_CAS] = change_object,
+	[FLEET_MISTAKE_NO_FENCE] = change_object,
+	[FLEET_MISTAKE_PRUNE_UNAPPROVED] = delete_object,
+	[FLEET_MISTAKE_STEP_BACK] = relabel_some_site,
+	[FLEET_MISTAKE_RECREATE_BY_UID] = delete_object,
+	[FLEET_MISTAKE_RECREATE_UNAPPROVED] = change_selector,
+	[FLEET_MISTAKE_NO_LINEAGE] = lose_upgrades,
+	[FLEET_MISTAKE_NEWEST_ONLY] = lose_upgrades,
+	[FLEET_MISTAKE_REPEAT_HOOKS] = lose_upgrades,
+	[FLEET_MISTAKE_FOUND_ANSWER] = lose_one_release,
+	[FLEET_MISTAKE_ANY_HOUR] = change_window,
+	[FLEET_MISTAKE_FORGET_REJECTED] = release_good_and_bad,
+	[FLEET_MISTAKE_RETRY_REJECTED] = release_good_and_bad,
+	[FLEET_MISTAKE_UNDO_MIGRATION] = release_good_and_bad,
+};
+
+void steps_choose_run(void)
+{
+	enum fleet_mistake_number sought = world.plan->sought;
+
+	if (sought == FLEET_MISTAKE_COUNT) {
+		world.has_kubelets = world.plan->seed % 3 == 1;
+		world.is_unattended = world.plan->seed % 2 == 0;
+		world.has_helm = world.plan->seed % 5 >= 3;
+	}
+	world.has_kubelets |= sought == FLEET_MISTAKE_NO_DOWNLOAD;
+	for (size_t i = 0; i < KINDS; i++)
+		if (kinds[i].take == revealing[sought]) {
+			world.is_unattended = kinds[i].runs == UNATTENDED;
+			world.has_helm = kinds[i].runs == WITH_HELM;
+		}
+}
 
 void steps_begin(void)
 {
@@ -555,6 +508,8 @@ void steps_begin(void)
 		weights[i] = kinds[i].is_optional && one_in(2) ? 0 : kinds[i].weight;
 		weights[i] *= kinds[i].is_optional && one_in(6) ? 4 : 1;
 		weights[i] *= applies[kinds[i].runs];
+		if (kinds[i].take == revealing[world.plan->sought])
+			weights[i] = REVEALING_WEIGHT;
 		total_weight += weights[i];
 	}
 	EACH_SITE (site) {

@@ -127,9 +127,7 @@ static void set_up(void)
 					 parse_rules("gates: {secrets: hold}")};
 
 	world.rules = parse_rules("profile: twin");
-	world.has_kubelets = world.plan->seed % 3 == 1;
-	world.is_unattended = world.plan->seed % 2 == 0;
-	world.has_helm = world.plan->seed % 5 >= 3;
+	steps_choose_run();
 	world.site_count = 3 + below(SITES_MAX - 2);
 	world.txn_objects_max = one_in(3) ? 0 : (size_t)(2 + below(4));
 	for (int i = 0; i < world.site_count; i++) {
@@ -138,6 +136,11 @@ static void set_up(void)
 		world.sites[i].gates =
 			rules_gates(one_in(4) ? holding[below(2)] : world.rules, BYTES_LITERAL(""));
 		world.sites[i].is_old_release = one_in(3);
+	}
+	if (world.plan->sought == FLEET_MISTAKE_NO_CHECK ||
+	    world.plan->sought == FLEET_MISTAKE_OLD_COUNT) {
+		world.sites[0].gates = rules_gates(holding[1], BYTES_LITERAL(""));
+		world.sites[0].is_old_release = true;
 	}
 	servers_start();
 	steps_begin();
@@ -165,5 +168,6 @@ void world_run(const struct run_plan *plan, struct run_result *result)
 			world_tick(1000 + below(1500));
 	}
 	world.chance = chance_of(plan->seed, 1 + STEPS);
-	convergence_check();
+	if (!plan->skips_convergence)
+		convergence_check();
 }

@@ -8,6 +8,7 @@
 #include "sync/engine/engine.h"
 #include "sync/fleet/controller.h"
 #include "sync/fleet/held_check.h"
+#include "sync/fleet/mistakes.h"
 #include "sync/fleet/records/rollout.h"
 #include "tests/sim/chance.h"
 #include "tests/sim/disk.h"
@@ -70,7 +71,9 @@ enum path {
 
 struct run_plan {
 	uint64_t seed;
+	enum fleet_mistake_number sought; /* that the run aims at, or FLEET_MISTAKE_COUNT */
 	bool skips[STEPS];
+	bool skips_convergence;
 	bool is_traced;
 };
 

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/episodes.h"
+
+#include "tests/sim/fleet/helm.h"
+#include "tests/sim/fleet/operator.h"
+#include "tests/sim/fleet/recovery.h"
+#include "tests/sim/fleet/servers.h"
+#include "tests/sim/fleet/sites.h"
+#include "tests/sim/fleet/steps.h"
+#include "tests/sim/fleet/windows.h"
+
+static void scale(int index)
+{
+	struct sim_object object = fleet_object(index);
+
+	object.fields[1] = object.fields[1] % GOOD_VALUES + 1;
+	if (object.exists && !object.is_of_chart)
+		operator_write_object(index, object);
+}
+
+void wait_calmly(void)
+{
+	world_pass_calmly(one_in(4) ? 40 : 8);
+}
+
+void release_good_and_bad(void)
+{
+	for (int i = 0; i < PLACEMENTS; i++)
+		operator_apply_manifests(i);
+	world_pass_calmly(8);
+	if (one_in(3))
+		scale(DATABASE);
+	set_bad_image();
+	wait_calmly();
+	EACH_SITE (site)
+		for (int i = 0; i < PLACEMENTS; i++)
+			if (end_receipt(&site->twin, i).notes.rejected && one_in(4))
+				operator_request(i, site, REQUEST_RESET);
+}
+
+void upgrade_chart(void)
+{
+	world.is_loss_unnoticed = false;
+	helm_publish();
+}
+
+static void upgrade_and_wait(void)
+{
+	upgrade_chart();
+	for (int ticks = below(60); ticks && !helm_is_done(); ticks--) {
+		world_tick(2000);
+		operator_approve(0);
+	}
+	world_pass_calmly(below(8));
+}
+
+void miss_upgrade_and_fail(void)
+{
+	struct sim_site *site = &world.sites[world.site_count - 1];
+
+	world_trace("  %s misses an upgrade, and then fails", site->name);
+	site->is_cut = true;
+	upgrade_and_wait();
+	site->is_cut = false;
+	site->pods_ready_ms = world.now_ms + DEADLINE_MS;
+	site->do_pods_fail = true;
+	world_pass_calmly(20);
+	site->do_pods_fail = false;
+}
+
+void upgrade_at_dawn(void)
+{
+	upgrade_chart();
+	for (int ticks = 0; ticks < 20 && !helm_is_done(); ticks++)
+		world_tick(2000);
+	EACH_SITE (site) {
+		struct site_model model = world.model.sites[site->index];
+
+		model.window = windows_just_closed();
+		operator_write_site(site, model);
+	}
+	upgrade_and_wait();
+}
+
+static bool is_asked(void)
+{
+	struct receipt receipt = end_receipt(&world.sites[0].twin, catalog[TILL].placement);
+
+	return receipt_is_asked(&receipt);
+}
+
+void lose_one_release(void)
+{
+	scale(TILL);
+	for (int i = 0; i < 10 && !is_asked(); i++)
+		world_tick(1000);
+	servers_sync();
+	EACH_SITE (site)
+		site_reconcile(site);
+	servers_sync();
+	recovery_back_up_hub();
+	scale(TILL);
+	for (int i = 0; i < 10; i++)
+		world_tick(1000);
+	EACH_SITE (site)
+		site->is_stalled |= one_in(2);
+	recovery_restore_hub();
+}
+
+void lose_upgrades(void)
+{
+	recovery_back_up_hub();
+	for (int upgrades = 1 + below(2); upgrades; upgrades--)
+		upgrade_and_wait();
+	recovery_restore_hub();
+}
