@@ -15,6 +15,15 @@
  *     unless its selector changes.
  * F10 A Deployment is deleted or created again only after an approval that covered it.
  * F11 With spec.images, a site gets a new image only if a holder runs it on each ready node.
+ * F12 A site that is ahead of a restored hub stays as it is, until its release is repeated or the
+ *     operator decides.  No site returns to an older chart or repeats a Job because of a restore.
+ * F13 No ordinary delivery begins outside the site's window.
+ * F14 A rollback returns a failed site to objects with which it was ready.  It deletes nothing and
+ *     reopens no stage, and only a new release or a reset brings the rejected revision back.
+ * F15 No rollback crosses a hook, a Job, a recreation or a change of the database.
+ * relapse  One short relapse fails no site, and a canary that is seen to crash does not pass.
+ * undo     A connected site that has failed and may roll back does so.
+ * hooks    No site runs a version of the chart without the migrations since its installation.
  * local    A local change stays, or is saved.
  * blocked  An existing object or an old Kubernetes version leaves the site unchanged, and
  *          an invalid Placement is reported.
