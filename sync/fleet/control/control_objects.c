@@ -179,6 +179,8 @@ static void take_rollout(struct fleet_controller *controller, struct bytes name,
 	if (!placement || placement->rollout_revision == kv->mod_revision)
 		return;
 	rollout_read(kv->value, &rollout);
+	/* Another controller may have released objects that the watch has not reported here. */
+	placement->is_verified &= rollout.sequence == placement->rollout.sequence;
 	if (rollout_concerns_sites(&placement->rollout, &rollout))
 		control_queue_sites_of(controller, placement, false);
 	if (rollout.has_whole_releases != placement->rollout.has_whole_releases ||
