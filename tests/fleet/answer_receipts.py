@@ -47,12 +47,12 @@ def encode(fields):
 def with_status(value, status_of):
     envelope = decode(value[len(MAGIC):])
     fields = decode(envelope[OBJECT])
-    fields[STATUS] = encode(status_of(decode(fields[METADATA])[GENERATION]))
+    fields[STATUS] = status_of(decode(fields[METADATA])[GENERATION])
     return MAGIC + encode({**envelope, OBJECT: encode(fields)})
 
 
 def answered(value):
-    return with_status(value, lambda generation: {OBSERVED: generation})
+    return with_status(value, lambda generation: encode({OBSERVED: generation}))
 
 
 def condition(name):
@@ -62,11 +62,12 @@ def condition(name):
 def rolled_out(deployment):
     counts = {2: 1, 3: 1, 4: 1, 7: 1}  # all, updated, available and ready replicas
     progressing = condition(b"Progressing") + encode({4: b"NewReplicaSetAvailable"})
-    return with_status(deployment, lambda generation: {1: generation, 6: progressing, **counts})
+    return with_status(deployment, lambda generation: encode({1: generation, 6: condition(b"Available")})
+                       + encode({6: progressing, **counts}))
 
 
 def succeeded(job):
-    return with_status(job, lambda _: {1: condition(b"Complete"), 5: 1})
+    return with_status(job, lambda _: encode({1: condition(b"Complete"), 5: 1}))
 
 
 def call(method, request):
