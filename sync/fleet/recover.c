@@ -15,13 +15,27 @@ struct recovery {
 	bool changes_objects;
 };
 
+/* The operator has not seen the hooks that are due at a late site with an earlier release. */
+static int64_t earliest_lost_release(const struct tracked_placement *placement, int64_t limit)
+{
+	for (size_t i = 0; i < placement->slot_count; i++) {
+		const struct site_slot *slot = placement->slots[i];
+
+		if (slot->recovery.is_ahead && lineage_reach_of(&slot->receipt) < limit)
+			limit = lineage_reach_of(&slot->receipt);
+	}
+	return limit;
+}
+
 static struct recovery_decision decision_for(const struct tracked_placement *placement,
 					     int64_t time_ms, unsigned flags)
 {
-	struct recovery_decision decision = {time_ms, .sequence = placement->rollout.sequence,
-					     .skips_hooks = flags & RECOVER_SKIPS_HOOKS};
+	struct recovery_decision decision = {time_ms, .sequence = placement->rollout.sequence};
 
 	TEXT_SET(decision.revision, placement->rollout.current);
+	memcpy(decision.releases, placement->rollout.lineage.releases, sizeof(decision.releases));
+	if (flags & RECOVER_SKIPS_HOOKS)
+		decision.skips_from = earliest_lost_release(placement, time_ms);
 	return decision;
 }
 
@@ -49,12 +63,14 @@ static json_t *list_changes(struct recovery *recovery, const struct rebase *reba
 	const struct fleet_revision *base = control_cache_revision(recovery->placement, &unsorted);
 	json_t *changes = json_array();
 
+	if (rebase_was_rejected(rebase))
+		return changes;
 	recovery->controller->has_failed |= !base || rebase->work->failed;
 	for (size_t i = 0; base && i < rebase->onto->count; i++) {
 		const struct revision_object *new = &rebase->onto->objects[i];
 		const struct revision_object *old = revision_find(base, new->key);
 
-		if (new->facts.is_hook || (old && old->hash == new->hash))
+		if (new->facts.is_hook_run || (old && old->hash == new->hash))
 			continue;
 		if (object_kind_has(new->key, KIND_RUNS_ONCE))
 			add_change(changes, "run", new->key);

@@ -162,7 +162,7 @@ struct tracked_placement {
 	const char *obstacle; /* the phase that keeps them from being released, or NULL */
 	char obstacle_message[FLEET_MESSAGE_BYTES];
 
-	int64_t sites_ahead, sites_past_current; /* see control_recovery.c */
+	int64_t sites_ahead, signs_of_successor; /* see control_recovery.c */
 	struct rollout_situation situation;
 	struct rollout_verdict verdict;
 	int64_t next_release_ms, next_status_ms, next_copy_ms, next_cleanup_ms;

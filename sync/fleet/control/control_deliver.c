@@ -214,6 +214,9 @@ static struct stage_room find_room(const struct fleet_controller *controller,
 		    receipt_is_asked(&slot->receipt) &&
 		    receipt_is_fresh(&slot->receipt, controller->now_ms))
 			room.asks[slot->stage]--;
+		/* Its rebase may show that the site is in the middle of this release. */
+		if (slot->recovery.can_rebase && slot->state == DELIVERY_WAITING)
+			room.writes[slot->stage]--;
 	}
 	return room;
 }

@@ -110,7 +110,8 @@ static bool copy_object(struct fleet_controller *controller, struct workspace *w
 		value = status_while_open(work, kvs[0].value);
 	else if (has_health(placement->spec.health, kvs[1].value, OBJECT_READY))
 		value = status_copy(work, kvs[0].value, kvs[1].value);
-	else if (source && !kvs[1].mod_revision && has_run(controller, source->placement, key))
+	else if (source && (!kvs[1].mod_revision || source->recovery.is_ahead) &&
+		 has_run(controller, source->placement, key))
 		value = status_copy_succeeded(work, kvs[0].value);
 	if (!value.size)
 		return true;

@@ -3,6 +3,8 @@
 
 #include "sync/fleet/helm/hook_steps.h"
 #include "sync/fleet/objects/object_kind.h"
+#include "sync/fleet/plan/rollback.h"
+#include "sync/fleet/records/trail.h"
 #include "sync/kube/site_card.h"
 
 #include <assert.h>
@@ -209,10 +211,30 @@ static bool twin_has_release(const struct hook_route *route, uint32_t release)
 	return false;
 }
 
-/* A new site installs the present version, so it needs no upgrade hooks. */
+static bool is_pre_hook(const struct hook_route *route, const struct hook_run *run)
+{
+	const struct fleet_revision *logged = step_of(route, run).logged;
+	const struct revision_object *hook =
+		logged ? revision_find_identity(logged, run->identity) : NULL;
+
+	return hook && hook->facts.is_pre_hook;
+}
+
+/* A new site installs the present version, so it needs only the hooks of an unfinished upgrade. */
 static bool begin_install(const struct hook_route *route)
 {
 	route->receipt->hook_sequence = hook_log_end(route->log);
+	for (size_t i = route->log->count; i--;) {
+		const struct hook_run *run = &route->log->runs[i];
+
+		if (run->cause != CAUSE_UPGRADE || run->install_events ||
+		    !is_pre_hook(route, run) ||
+		    !rollback_has_same_release(step_of(route, run).logged, route->delivery->target,
+					       run->release))
+			break;
+		route->receipt->hook_sequence =
+			lineage_known_at(&route->placement->rollout.lineage, run->sequence - 1);
+	}
 	for (size_t i = 0; i < route->log->count; i++) {
 		const struct hook_run *run = &route->log->runs[i];
 
@@ -242,13 +264,36 @@ static bool route_install(const struct hook_route *route, const struct hook_run 
 	return await(route, run->identity) && divert(route, &revision);
 }
 
-/* A repeated upgrade begins with workloads that may be older than those of a rebased site. */
-static bool has_older_workloads(const struct hook_route *route, const struct hook_step *step)
+/* The workloads of a repeated upgrade may be older than those of a rebased site.  It keeps its own
+ * until the last hook that precedes an upgrade has run, and then gets the final ones. */
+static struct fleet_revision replay_of(const struct hook_route *route, struct hook_step step)
 {
-	const struct revision_object *hook =
-		revision_find_identity(step->logged, step->run->identity);
+	const struct hook_run *end = route->log->runs + route->log->count;
+	int64_t recovering = route->receipt->recovering;
+	struct fleet_revision final;
 
-	return step->run->sequence < route->receipt->recovering && hook && hook->facts.is_pre_hook;
+	if (step.run->sequence >= recovering || !route->delivery->recovering)
+		return hook_steps_replay(route->work, &step);
+	for (const struct hook_run *run = step.run; run < end && run->sequence < recovering; run++)
+		if (is_pre_hook(route, run))
+			return hook_steps_on_base(route->work, &step);
+	final = hook_steps_without_runs(route->work, route->delivery->recovering, step.base);
+	step.base = &final;
+	return hook_steps_on_base(route->work, &step);
+}
+
+/* Whether a restored hub has installed a Helm release again that the site has long had. */
+static bool is_reinstalled(const struct hook_route *route, uint32_t release)
+{
+	struct trail trail =
+		trail_read(route->work, route->delivery->stored_receipt.value, route->receipt);
+	const struct fleet_revision *target = route->delivery->target;
+
+	for (size_t i = 0; i < target->count; i++)
+		if (target->objects[i].facts.release == release &&
+		    trail_has(&trail, TRAIL_REINSTALLED, target->objects[i].facts.identity))
+			return true;
+	return false;
 }
 
 /* Hooks that ran in one revision are replayed together. */
@@ -264,7 +309,8 @@ static bool route_replay(const struct hook_route *route)
 
 		if (run->sequence <= position ||
 		    (first.run && run->sequence != first.run->sequence) ||
-		    (run->cause == CAUSE_INSTALL && run->sequence <= route->delivery->installed))
+		    (run->cause == CAUSE_INSTALL && (run->sequence <= route->delivery->installed ||
+						     is_reinstalled(route, run->release))))
 			continue;
 		step = step_of(route, run);
 		if (!step.logged)
@@ -277,8 +323,7 @@ static bool route_replay(const struct hook_route *route)
 	}
 	if (!first.run)
 		return true;
-	revision = has_older_workloads(route, &first) ? hook_steps_on_base(route->work, &first)
-						      : hook_steps_replay(route->work, &first);
+	revision = replay_of(route, first);
 	if (is_early(route, first.run, &revision))
 		return route_early(route, &revision);
 	route->receipt->hook_sequence = first.run->sequence;
@@ -329,6 +374,8 @@ static bool route_running(const struct hook_route *route)
 		const struct revision_object *object = &target->objects[i];
 
 		if (object->facts.is_hook_run && !(last && revision_has_same(last, object)) &&
+		    !(object->facts.cause == CAUSE_INSTALL &&
+		      is_reinstalled(route, object->facts.release)) &&
 		    !await(route, object->facts.identity))
 			return false;
 	}

@@ -7,6 +7,7 @@
 #include "sync/fleet/control/control_claims.h"
 #include "sync/fleet/control/control_fields.h"
 #include "sync/fleet/control/control_hooks.h"
+#include "sync/fleet/control/control_rebase.h"
 #include "sync/fleet/control/control_removals.h"
 #include "sync/fleet/control/control_rollback.h"
 
@@ -54,12 +55,15 @@ static bool read_twins(struct fleet_controller *controller, struct workspace *wo
 	kvs = control_get(controller, work, keys, count, 0);
 	for (size_t i = 0; kvs && i < count; i++) {
 		changes[i].twin = kvs[i];
+		changes[i].is_recovery = delivery->recovering && changes[i].new &&
+					 (changes[i].new->facts.is_hook ||
+					  revision_find(delivery->recovering, changes[i].key));
 		changes[i].is_foreign =
 			control_is_foreign(controller, slot->placement, &changes[i]);
 		/* An object that comes from another Placement is updated from that version. */
 		if (changes[i].kind == CHANGE_OBJECT && !changes[i].before.size &&
-		    kvs[i].mod_revision && !changes[i].is_foreign &&
-		    !delivery->receipt.recovering && delivery->receipt.request != REQUEST_RESET)
+		    kvs[i].mod_revision && !changes[i].is_foreign && !changes[i].is_recovery &&
+		    delivery->receipt.request != REQUEST_RESET)
 			changes[i].before =
 				control_released_version(controller, slot->site, &changes[i]);
 	}
@@ -82,6 +86,9 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 
 	delivery->base = control_revision(controller, slot->placement, receipt->revision);
 	delivery->target = control_revision(controller, slot->placement, delivery->revision);
+	if (receipt->recovering)
+		delivery->recovering =
+			control_revision_since(controller, slot->placement, receipt->recovering);
 	if (!delivery->base && receipt->request == REQUEST_RESET)
 		delivery->base = &revision_empty;
 	if (!delivery->base || !delivery->target) {

@@ -41,6 +41,18 @@ static struct kept_releases kept_releases_of(const struct rollout *rollout)
 	return kept;
 }
 
+const struct fleet_revision *control_revision_since(struct fleet_controller *controller,
+						    struct tracked_placement *placement,
+						    int64_t sequence)
+{
+	struct kept_releases kept = kept_releases_of(&placement->rollout);
+
+	for (size_t i = 0; i < kept.count; i++)
+		if (kept.list[i].sequence >= sequence)
+			return control_revision(controller, placement, kept.list[i].revision);
+	return NULL;
+}
+
 /* --- the inputs ------------------------------------------------------------------------------- */
 
 struct rebase control_begin_rebase(struct workspace *work, const struct site_slot *slot,
@@ -65,7 +77,7 @@ static void add_run(struct rebase *rebase, const struct fleet_revision *revision
 	    workspace_grow(rebase->work, &rebase->runs, rebase->run_count, &rebase->run_capacity,
 			   sizeof(*rebase->runs)))
 		rebase->runs[rebase->run_count++] =
-			(struct rebase_run){hook, sequence, .content = revision->content};
+			(struct rebase_run){hook, sequence, .revision = revision};
 }
 
 /* Sets the release, and the hooks up to it.  false: its revision is not stored. */
@@ -118,6 +130,30 @@ static const struct fleet_revision *find_former(struct fleet_controller *control
 	return former ? former : &revision_empty;
 }
 
+/* The trail shows only that a hook has started.  If the release no longer has the site's unfinished
+ * hook, the receipt cannot await it, and a failed one is due again.  false: it is still running. */
+static bool settle_last_hook(struct fleet_controller *controller, const struct site_slot *slot,
+			     struct rebase *rebase)
+{
+	const struct trail_step *last = rebase_last_hook(rebase);
+
+	for (size_t i = rebase->run_count; last && slot->receipt.awaited.count && i--;) {
+		const struct rebase_run *run = &rebase->runs[i];
+		struct bytes key = site_twin_key(rebase->work, slot->site->name, run->hook->key);
+		const struct kv *job;
+
+		if (run->hook->facts.content != last->hash)
+			continue;
+		if (rebase->skips_hooks || revision_has_same(rebase->onto, run->hook))
+			break;
+		job = control_get(controller, rebase->work, &key, 1, 0);
+		if (job && job_result_of(job->value) == JOB_FAILED)
+			trail_remove(&rebase->trail, last->hash);
+		return job && job_result_of(job->value) != JOB_RUNNING;
+	}
+	return true;
+}
+
 bool control_find_rebase(struct fleet_controller *controller, const struct site_slot *slot,
 			 const struct recovery_decision *decision, struct rebase *rebase)
 {
@@ -126,20 +162,25 @@ bool control_find_rebase(struct fleet_controller *controller, const struct site_
 	int64_t reach = lineage_reach_of(&slot->receipt);
 	bool is_ahead = slot->recovery.is_ahead, is_found = false;
 
+	rebase->former = find_former(controller, slot, &kept, rebase->shared);
 	/* An earlier release with the same content is no sign that anybody has seen the loss. */
 	for (size_t i = 0; is_ahead && !is_found && i < kept.count; i++)
 		is_found = kept.list[i].sequence > reach &&
 			   aim(controller, slot->placement, kept.list[i], rebase) &&
 			   rebase_has_content(rebase, rebase->onto) &&
-			   rebase_repeats_last_hook(rebase);
+			   rebase_repeats_last_hook(rebase) &&
+			   read_twins(controller, slot, rebase) &&
+			   !rebase_changes_hook_object(rebase);
 	if (!is_found && reach <= decision->time_ms) {
-		is_found = aim(controller, slot->placement, decided, rebase);
+		is_found = aim(controller, slot->placement, decided, rebase) &&
+			   read_twins(controller, slot, rebase);
 		/* Without a trail, nothing shows which of the repeated hooks the site has run. */
-		rebase->skips_hooks = decision->skips_hooks || (is_ahead && !rebase->trail.count);
+		rebase->skips_hooks =
+			is_ahead && (!rebase->trail.count ||
+				     (decision->skips_from && reach >= decision->skips_from));
 	}
-	if (!is_found || !read_twins(controller, slot, rebase))
+	if (!is_found || !settle_last_hook(controller, slot, rebase))
 		return false;
-	rebase->former = find_former(controller, slot, &kept, rebase->shared);
 	rebase_match_runs(rebase);
 	return !controller->has_failed && !rebase->work->failed;
 }
@@ -210,6 +251,10 @@ static void move_receipt(const struct rebase *rebase, const struct fleet_lineage
 	receipt->progress = receipt->previous_sequence = 0;
 	/* A lost release may have migrated data, so no earlier revision is good for a rollback. */
 	receipt->notes = (struct receipt_notes){0};
+	if (rebase_was_rejected(rebase)) {
+		receipt->notes.rejected = rebase->sequence;
+		TEXT_SET(receipt->notes.good, base->name);
+	}
 	receipt->request = REQUEST_NONE;
 }
 

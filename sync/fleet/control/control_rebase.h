@@ -8,6 +8,11 @@
 #include "sync/fleet/control/control.h"
 #include "sync/fleet/plan/rebase.h"
 
+/* The revision of this release, or of the next one that the hub still has; or NULL. */
+const struct fleet_revision *control_revision_since(struct fleet_controller *controller,
+						    struct tracked_placement *placement,
+						    int64_t sequence);
+
 struct rebase control_begin_rebase(struct workspace *work, const struct site_slot *slot,
 				   struct bytes stored_receipt);
 /* Chooses the first release that repeats what the site runs, or else that of a decision that covers

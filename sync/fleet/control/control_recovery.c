@@ -3,7 +3,7 @@
 
 #include "sync/fleet/control/control_rebase.h"
 
-#define WITNESSES 2 /* One site with a damaged receipt must not stop the others. */
+#define SIGNS_NEEDED 2 /* sequences or trails; one damaged number must not stop the others */
 #define WAY_ON \
 	"The hub may have been restored from a backup. Repeat the changes that it has lost, and " \
 	"then run: kedge fleet recover"
@@ -34,6 +34,9 @@ void control_examine_recovery(struct fleet_controller *controller, struct site_s
 	rebase = control_begin_rebase(&work, slot, stored_receipt);
 	recovery->can_rebase = control_find_rebase(controller, slot, decision, &rebase);
 	if (recovery->is_ahead && !recovery->can_rebase) {
+		const struct trail_step *content = trail_content(&rebase.trail, rebase.trail.count);
+
+		recovery->has_moved_on = content && content->sequence > rollout->sequence;
 		recovery->has_proven = lineage_reach_of(&slot->receipt) < rollout->sequence &&
 				       control_has_proven(controller, slot, &rebase);
 		control_block(
@@ -51,7 +54,7 @@ bool control_needs_recovery(const struct site_slot *slot)
 /* Whether the current release had a successor, which may have withdrawn it. */
 static bool is_superseded(const struct tracked_placement *placement)
 {
-	return placement->sites_past_current >= WITNESSES;
+	return placement->signs_of_successor >= SIGNS_NEEDED;
 }
 
 bool control_recovery_withholds(const struct site_slot *slot, struct rollout_target target)
@@ -73,7 +76,7 @@ void control_count_recovery(const struct fleet_controller *controller,
 	struct stage_counts *stages = placement->situation.counts;
 	bool has_later_sites = false;
 
-	placement->sites_ahead = placement->sites_past_current = 0;
+	placement->sites_ahead = placement->signs_of_successor = 0;
 	for (size_t i = 0; i < placement->slot_count; i++) {
 		const struct site_slot *slot = placement->slots[i];
 		int64_t reach;
@@ -84,13 +87,13 @@ void control_count_recovery(const struct fleet_controller *controller,
 		reach = lineage_reach_of(&slot->receipt);
 		is_plausible = reach <= controller->now_ms;
 		placement->sites_ahead += is_plausible;
-		placement->sites_past_current +=
-			is_plausible && reach > placement->rollout.sequence;
+		if (is_plausible && reach > placement->rollout.sequence)
+			placement->signs_of_successor += 1 + slot->recovery.has_moved_on;
 		stages[slot->stage].ahead++;
 		stages[slot->stage].needs_no_proof |= slot->recovery.has_proven;
 	}
 	for (size_t i = placement->spec.stage_count; i--;) {
-		stages[i].needs_no_proof |= !has_later_sites && !placement->sites_past_current;
+		stages[i].needs_no_proof |= !has_later_sites && !placement->signs_of_successor;
 		stages[i].needs_no_proof |= placement->rollout.stages[i].skips_away;
 		has_later_sites |= stages[i].selected > stages[i].ahead;
 	}
@@ -110,7 +113,7 @@ bool control_awaits_recovery(const struct tracked_placement *placement,
 	if (!ahead || (ready && !placement->sites_ahead) ||
 	    (!is_superseded(placement) && phase != STAGE_PASSED && phase != STAGE_NEEDS_SITES))
 		return false;
-	if (phase == STAGE_NEEDS_SITES && !placement->sites_past_current)
+	if (phase == STAGE_NEEDS_SITES && !placement->signs_of_successor)
 		message_set(stage,
 			    "Stage %s has too few ready sites, unless you run kedge fleet approve "
 			    "%s --skip-away. ",

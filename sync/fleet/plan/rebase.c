@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/plan/rebase.h"
 
+#include "shim/base/crc32c.h"
+#include "sync/fleet/edit/stored_path.h"
 #include "sync/fleet/merge/object_merge.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/objects/object_kind.h"
@@ -10,6 +12,15 @@ bool rebase_has_content(const struct rebase *rebase, const struct fleet_revision
 	const struct trail_step *content = trail_content(&rebase->trail, rebase->trail.count);
 
 	return content && content->hash == revision->content;
+}
+
+bool rebase_was_rejected(const struct rebase *rebase)
+{
+	const struct trail *trail = &rebase->trail;
+	const struct trail_step *step = trail_content(trail, trail->count);
+
+	step = step ? trail_content(trail, (size_t)(step - trail->steps)) : NULL;
+	return rebase->receipt->notes.rejected && step && step->hash == rebase->onto->content;
 }
 
 /* --- hooks ------------------------------------------------------------------------------------ */
@@ -22,26 +33,35 @@ static bool is_lost_hook(const struct rebase *rebase, const struct trail_step *s
 
 static const struct trail_step *last_step(const struct trail *trail)
 {
-	return trail->count ? &trail->steps[trail->count - 1] : NULL;
+	for (size_t i = trail->count; i--;)
+		if (trail->steps[i].kind != TRAIL_REINSTALLED)
+			return &trail->steps[i];
+	return NULL;
+}
+
+const struct trail_step *rebase_last_hook(const struct rebase *rebase)
+{
+	const struct trail_step *last = last_step(&rebase->trail);
+
+	return last && is_lost_hook(rebase, last) ? last : NULL;
 }
 
 bool rebase_repeats_last_hook(const struct rebase *rebase)
 {
-	const struct trail_step *last = last_step(&rebase->trail);
-	bool repeats = !last || !is_lost_hook(rebase, last);
+	const struct trail_step *last = rebase_last_hook(rebase);
+	bool repeats = !last;
 
 	for (size_t i = 0; !repeats && i < rebase->run_count; i++)
 		repeats = rebase->runs[i].hook->facts.content == last->hash &&
-			  rebase->runs[i].content == rebase->onto->content;
+			  rebase->runs[i].revision->content == rebase->onto->content;
 	return repeats;
 }
 
 /* Each step stands for one run.  A chart may have the same hook in every version, so the content
  * tells the runs apart if it can be compared. */
-static bool take_step(const struct rebase *rebase, const struct rebase_run *run,
-		      bool is_taken[TRAIL_MAX])
+static bool take_step(struct rebase *rebase, const struct rebase_run *run, bool is_taken[TRAIL_MAX])
 {
-	const struct trail *trail = &rebase->trail;
+	struct trail *trail = &rebase->trail;
 	bool is_comparable = rebase_has_content(rebase, rebase->onto);
 
 	for (size_t i = 0; i < trail->count; i++) {
@@ -49,9 +69,10 @@ static bool take_step(const struct rebase *rebase, const struct rebase_run *run,
 
 		if (is_taken[i] || !is_lost_hook(rebase, &trail->steps[i]) ||
 		    trail->steps[i].hash != run->hook->facts.content ||
-		    (is_comparable && (!content || content->hash != run->content)))
+		    (is_comparable && (!content || content->hash != run->revision->content)))
 			continue;
 		is_taken[i] = true;
+		trail->steps[i].sequence = run->sequence; /* for the next restore */
 		return true;
 	}
 	return false;
@@ -69,17 +90,66 @@ static bool has_helm_release(const struct rebase *rebase, uint32_t release)
 	return false;
 }
 
+static bool is_past_install(const struct rebase *rebase)
+{
+	const struct trail_step *content = trail_content(&rebase->trail, rebase->trail.count);
+
+	return !content || content->kind != TRAIL_NEW_CONTENT;
+}
+
+/* Whether a workload of the site has the final Pods, which the run's revision did not have yet. */
+static bool has_later_pods(const struct rebase *rebase, const struct rebase_run *run)
+{
+	const char *path = "spec.template.spec";
+	struct workspace *work = rebase->work;
+
+	for (size_t i = 0; i < rebase->onto->count; i++) {
+		const struct revision_object *new = &rebase->onto->objects[i];
+		const struct revision_object *old = revision_find(run->revision, new->key);
+		struct bytes twin = rebase->twins[i].value, pod;
+
+		if (!old || !twin.size || !object_may_own_data(new->key) ||
+		    !new->facts.shows_release || new->facts.release != run->hook->facts.release)
+			continue;
+		pod = stored_path_get(work, twin, path);
+		if (bytes_equal(pod, stored_path_get(work, revision_as_delivered(work, new, twin),
+						     path)) &&
+		    !bytes_equal(pod, stored_path_get(work, revision_as_delivered(work, old, twin),
+						      path)))
+			return true;
+	}
+	return false;
+}
+
 /* Whether the site has what followed the run, whether or not it has run the hook. */
 static bool is_past(const struct rebase *rebase, const struct rebase_run *run)
 {
 	const struct object_facts *facts = &run->hook->facts;
 
-	if (rebase->skips_hooks)
+	if (rebase->skips_hooks ||
+	    (facts->cause == CAUSE_INSTALL && has_helm_release(rebase, facts->release) &&
+	     ((facts->install_events & BEFORE_INSTALL) || is_past_install(rebase))))
 		return true;
 	if (rebase_has_content(rebase, rebase->onto))
-		return run->content != rebase->onto->content;
-	return facts->cause == CAUSE_INSTALL && facts->is_pre_hook &&
-	       has_helm_release(rebase, facts->release);
+		return run->revision->content != rebase->onto->content;
+	return has_later_pods(rebase, run);
+}
+
+/* Helm may release a post-install hook only after the rebase. */
+static void note_reinstalls(struct rebase *rebase)
+{
+	struct job_list noted = {0};
+
+	for (size_t i = 0; i < rebase->onto->count && is_past_install(rebase); i++) {
+		const struct object_facts *facts = &rebase->onto->objects[i].facts;
+
+		if (facts->shows_release && rebase->twins[i].mod_revision &&
+		    !revision_has_release(rebase->former, facts->release) &&
+		    !job_list_has(&noted, facts->release) && job_list_add(&noted, facts->release))
+			trail_add(&rebase->trail,
+				  (struct trail_step){TRAIL_REINSTALLED, facts->identity,
+						      rebase->sequence});
+	}
 }
 
 void rebase_match_runs(struct rebase *rebase)
@@ -96,6 +166,7 @@ void rebase_match_runs(struct rebase *rebase)
 	}
 	for (size_t i = 0; i < rebase->run_count; i++)
 		rebase->runs[i].is_due &= rebase->runs[i].sequence >= reached;
+	note_reinstalls(rebase);
 }
 
 static bool is_due(const struct rebase *rebase, const struct revision_object *hook)
@@ -123,6 +194,45 @@ static bool twin_has(struct workspace *work, const struct revision_object *objec
 		object_has_content(work, delivered, twin));
 }
 
+bool rebase_changes_hook_object(const struct rebase *rebase)
+{
+	for (size_t i = 0; i < rebase->onto->count; i++) {
+		const struct revision_object *object = &rebase->onto->objects[i];
+		const struct revision_object *former = revision_find(rebase->former, object->key);
+		struct bytes twin = rebase->twins[i].value;
+
+		if (object->facts.is_hook && !object->facts.is_hook_run && twin.size &&
+		    !twin_has(rebase->work, object, twin) &&
+		    !(former && twin_has(rebase->work, former, twin)))
+			return true;
+	}
+	return false;
+}
+
+/* A delivery expands a claim only if its base has a smaller one. */
+static struct revision_object with_size_of(struct workspace *work, struct revision_object object,
+					   struct bytes twin)
+{
+	const char *path = "spec.resources.requests.storage";
+	json_t *ours, *theirs;
+
+	if (!key_starts_with(object.key, "persistentvolumeclaims/") || !twin.size ||
+	    twin.data[0] != object.value.data[0])
+		return object;
+	ours = stored_json(object.value);
+	theirs = stored_json(twin);
+	if (theirs && stored_quantity(object_json_text(ours, path)) >
+			      stored_quantity(object_json_text(theirs, path))) {
+		struct bytes resources = stored_path_get(work, twin, "spec.resources");
+
+		object.value = stored_path_set(work, object.value, "spec.resources", resources);
+		object.hash += crc32c(0, resources);
+	}
+	json_decref(ours);
+	json_decref(theirs);
+	return object;
+}
+
 static bool site_has(const struct rebase *rebase, const struct revision_object *object,
 		     struct bytes twin)
 {
@@ -133,7 +243,8 @@ static bool site_has(const struct rebase *rebase, const struct revision_object *
 	if (object->facts.is_hook_run)
 		return !is_due(rebase, object);
 	if (!object->facts.is_hook && rebase_has_content(rebase, rebase->onto) &&
-	    (is_finished || (is_unchanged && is_former_applied(rebase))))
+	    ((is_finished && !rebase->receipt->recovering) ||
+	     (is_unchanged && is_former_applied(rebase))))
 		return true;
 	/* A Job may be gone when it has finished. */
 	if (object_kind_has(object->key, KIND_RUNS_ONCE) &&
@@ -153,15 +264,18 @@ struct fleet_revision rebase_base(const struct rebase *rebase)
 	for (size_t i = 0; i < onto->count; i++) {
 		const struct revision_object *object = &onto->objects[i];
 		const struct revision_object *old = revision_find(former, object->key);
+		struct revision_object own =
+			with_size_of(rebase->work, *object, rebase->twins[i].value);
 
 		if (site_has(rebase, object, rebase->twins[i].value))
-			revision_add(&base, object);
+			revision_add(&base, is_finished && rebase_has_content(rebase, onto) ? object
+											    : &own);
 		else if (old && ((is_finished && is_former_applied(rebase)) ||
 				 twin_has(rebase->work, old, rebase->twins[i].value)))
 			revision_add(&base, old);
 	}
 	/* The next delivery deletes these. */
-	if (!is_finished || !rebase_has_content(rebase, onto))
+	if (!is_finished || rebase->receipt->recovering || !rebase_has_content(rebase, onto))
 		for (size_t i = 0; i < former->count; i++)
 			if (!revision_find(onto, former->objects[i].key))
 				revision_add(&base, &former->objects[i]);

@@ -15,8 +15,8 @@
 struct rebase_run {
 	const struct revision_object *hook;
 	int64_t sequence;
-	uint32_t content; /* of the revision in which it ran */
-	bool is_due;	  /* The site has yet to run it.  Otherwise the site is past it. */
+	const struct fleet_revision *revision; /* in which it ran */
+	bool is_due; /* The site has yet to run it.  Otherwise the site is past it. */
 };
 
 struct rebase {
@@ -39,8 +39,14 @@ struct rebase {
 bool rebase_has_content(const struct rebase *rebase, const struct fleet_revision *revision);
 /* Whether the runs include the hook that the site has started since it got that content. */
 bool rebase_repeats_last_hook(const struct rebase *rebase);
+/* The hook with which the trail ends, if a lost release has started it; or NULL. */
+const struct trail_step *rebase_last_hook(const struct rebase *rebase);
+/* Whether the site has had the content of the release, and was rolled back from it. */
+bool rebase_was_rejected(const struct rebase *rebase);
+/* Whether the twin has another version of a hook such as a Secret with a generated password. */
+bool rebase_changes_hook_object(const struct rebase *rebase);
 
-/* These need the twins.  The first sets `is_due`, which the others use. */
+/* These need the twins.  The first sets `is_due` for the others, and updates the trail. */
 void rebase_match_runs(struct rebase *rebase);
 /* What the site has.  The objects are not sorted, so the result is fit for revision_encode(). */
 struct fleet_revision rebase_base(const struct rebase *rebase);

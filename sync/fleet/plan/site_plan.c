@@ -184,7 +184,7 @@ static struct merge_outcome decide(struct workspace *work, const struct site_del
 		.definition = change->definition,
 		.is_reset = delivery->receipt.request == REQUEST_RESET,
 		.replaces_existing = delivery->replaces_existing,
-		.is_recovery = delivery->receipt.recovering != 0,
+		.is_recovery = change->is_recovery,
 		.may_recreate = change->may_recreate,
 		.orphans = change->orphans,
 		.uid_seed = uid_seed(work, delivery),
@@ -408,6 +408,18 @@ static bool starts_job(const struct site_change *change)
 	       (!change->old || change->old->facts.identity != change->new->facts.identity);
 }
 
+static enum trail_kind kind_of_content(const struct site_delivery *delivery)
+{
+	for (size_t i = 0; i < delivery->changes.count && !delivery->receipt.recovering; i++) {
+		const struct site_change *change = &delivery->changes.list[i];
+
+		if (change->new && !change->old && change->new->facts.shows_release &&
+		    !revision_has_release(delivery->base, change->new->facts.release))
+			return TRAIL_NEW_CONTENT;
+	}
+	return TRAIL_CONTENT;
+}
+
 /* Returns the stored receipt, whose trail then has the changes up to `done`. */
 static struct bytes extend_trail(struct workspace *work, const struct site_delivery *delivery,
 				 size_t done, const struct receipt *receipt)
@@ -416,7 +428,10 @@ static struct bytes extend_trail(struct workspace *work, const struct site_deliv
 	struct trail trail = trail_read(work, delivery->stored_receipt.value, old);
 	int64_t sequence = lineage_reach_of(receipt);
 
-	trail_add_content(&trail, delivery->target->content, sequence, delivery->was_healthy);
+	trail_add_content(
+		&trail,
+		(struct trail_step){kind_of_content(delivery), delivery->target->content, sequence},
+		delivery->was_healthy);
 	for (size_t i = old->applying[0] ? (size_t)old->progress : 0; i < done; i++) {
 		const struct site_change *change = &delivery->changes.list[i];
 

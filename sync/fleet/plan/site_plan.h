@@ -29,6 +29,7 @@ struct site_change {
 	struct kv twin;
 	struct bytes expanded; /* the twin's claim with its new size, or empty */
 	bool is_foreign;       /* the object is left alone, usually for another Placement */
+	bool is_recovery;      /* a lost release may have delivered the twin */
 	bool may_recreate;     /* an approval covers the deletion of the object */
 	bool orphans;	       /* a deletion keeps the dependents */
 };
@@ -48,6 +49,7 @@ struct site_delivery {
 	const char *revision; /* "" for a removal */
 	int64_t sequence;
 	const struct fleet_revision *base, *target;
+	const struct fleet_revision *recovering; /* onto which the site was rebased, or NULL */
 	bool is_intermediate; /* the target is no release, but runs a hook or undoes a failure */
 	int64_t installed; /* the position in the hook log that the site once had, if it was read */
 	struct site_values values;

@@ -5,9 +5,23 @@
 
 #define ORIGIN 1 /* precedes the first release; a receipt with the sequence 0 is a new site's */
 
+/* The stored list lacks the newest release, which the caller has set. */
+static void read_releases(const json_t *record, int64_t releases[LINEAGE_MAX])
+{
+	const json_t *list = json_object_get(record, "releases");
+
+	for (size_t i = 1; i < LINEAGE_MAX; i++) {
+		int64_t earlier = json_integer_value(json_array_get(list, i - 1));
+
+		if (earlier <= 0 || earlier >= releases[i - 1])
+			break;
+		releases[i] = earlier;
+	}
+}
+
 void lineage_read(const json_t *record, int64_t sequence, struct fleet_lineage *ret_lineage)
 {
-	const json_t *releases = json_object_get(record, "releases");
+	const json_t *recovery = json_object_get(record, "recovery");
 	struct recovery_decision *decision = &ret_lineage->decision;
 
 	/* Release 0.5.0 keeps no list, so all that precedes its last release counts as known. */
@@ -15,37 +29,41 @@ void lineage_read(const json_t *record, int64_t sequence, struct fleet_lineage *
 	/* A record with a damaged sequence cannot tell which releases it has made. */
 	if (sequence <= 0 && object_json_text(record, "current")[0])
 		ret_lineage->releases[0] = INT64_MAX;
-	for (size_t i = 1; i < LINEAGE_MAX; i++) {
-		int64_t earlier = json_integer_value(json_array_get(releases, i - 1));
+	else
+		read_releases(record, ret_lineage->releases);
+	decision->time_ms = object_json_integer(recovery, "timeMs");
+	decision->releases[0] = decision->sequence = object_json_integer(recovery, "sequence");
+	decision->skips_from = object_json_integer(recovery, "skipHooksFrom");
+	TEXT_SET(decision->revision, object_json_text(recovery, "revision"));
+	read_releases(recovery, decision->releases);
+}
 
-		if (earlier <= 0 || earlier >= ret_lineage->releases[i - 1])
-			break;
-		ret_lineage->releases[i] = earlier;
-	}
-	decision->time_ms = object_json_integer(record, "recovery.timeMs");
-	decision->sequence = object_json_integer(record, "recovery.sequence");
-	decision->skips_hooks = json_is_true(object_json_at(record, "recovery.skipHooks"));
-	TEXT_SET(decision->revision, object_json_text(record, "recovery.revision"));
+static bool write_releases(const int64_t releases[LINEAGE_MAX], json_t *record)
+{
+	json_t *list = releases[1] ? json_array() : NULL;
+	int failed = 0;
+
+	for (size_t i = 1; i < LINEAGE_MAX && releases[i]; i++)
+		failed |= json_array_append_new(list, json_integer(releases[i]));
+	if (list)
+		failed |= json_object_set_new(record, "releases", list);
+	return !failed;
 }
 
 bool lineage_write(const struct fleet_lineage *lineage, json_t *record)
 {
 	const struct recovery_decision *decision = &lineage->decision;
-	json_t *releases = lineage->releases[1] ? json_array() : NULL;
-	int failed = 0;
+	json_t *recovery;
 
-	for (size_t i = 1; i < LINEAGE_MAX && lineage->releases[i]; i++)
-		failed |= json_array_append_new(releases, json_integer(lineage->releases[i]));
-	if (releases)
-		failed |= json_object_set_new(record, "releases", releases);
-	if (decision->time_ms)
-		failed |= json_object_set_new(record, "recovery",
-					      json_pack("{sI ss sI sb}", "timeMs",
-							(json_int_t)decision->time_ms, "revision",
-							decision->revision, "sequence",
-							(json_int_t)decision->sequence, "skipHooks",
-							decision->skips_hooks));
-	return !failed;
+	if (!write_releases(lineage->releases, record))
+		return false;
+	if (!decision->time_ms)
+		return true;
+	recovery = json_pack("{sI ss sI sI}", "timeMs", (json_int_t)decision->time_ms, "revision",
+			     decision->revision, "sequence", (json_int_t)decision->sequence,
+			     "skipHooksFrom", (json_int_t)decision->skips_from);
+	return !json_object_set_new(record, "recovery", recovery) &&
+	       write_releases(decision->releases, recovery);
 }
 
 void lineage_add(struct fleet_lineage *lineage, int64_t sequence)
@@ -59,11 +77,22 @@ void lineage_add(struct fleet_lineage *lineage, int64_t sequence)
 	releases[0] = sequence;
 }
 
+static int64_t newest_up_to(const int64_t releases[LINEAGE_MAX], int64_t sequence)
+{
+	for (size_t i = 0; i < LINEAGE_MAX; i++)
+		if (releases[i] <= sequence)
+			return releases[i];
+	return 0;
+}
+
 int64_t lineage_known_at(const struct fleet_lineage *lineage, int64_t sequence)
 {
-	for (size_t i = 0; i < LINEAGE_MAX && lineage->releases[i]; i++)
-		if (lineage->releases[i] <= sequence)
-			return lineage->releases[i];
+	int64_t known = newest_up_to(lineage->releases, sequence);
+
+	if (!known && sequence < lineage->decision.time_ms)
+		known = newest_up_to(lineage->decision.releases, sequence);
+	if (known)
+		return known;
 	return lineage->releases[0] && sequence > ORIGIN ? sequence : ORIGIN;
 }
 

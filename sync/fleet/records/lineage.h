@@ -15,7 +15,8 @@ struct recovery_decision {
 	int64_t time_ms;		    /* It covers the releases before this time; 0: none. */
 	char revision[REVISION_NAME_BYTES]; /* the release that was current then */
 	int64_t sequence;
-	bool skips_hooks;
+	int64_t skips_from; /* Sites that have reached this release skip the hooks; 0: none. */
+	int64_t releases[LINEAGE_MAX]; /* as they were then, for sites that return much later */
 };
 
 struct fleet_lineage {

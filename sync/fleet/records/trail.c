@@ -22,7 +22,7 @@ struct trail trail_read(struct workspace *work, struct bytes stored, const struc
 		struct trail_step *step = &trail.steps[trail.count++];
 		char *end;
 
-		if (!word[0] || !strchr("cghj", word[0]))
+		if (!word[0] || !strchr("cnghjr", word[0]))
 			return (struct trail){0};
 		step->kind = (enum trail_kind)word[0];
 		step->hash = (uint32_t)strtoul(word + 1, &end, 16);
@@ -56,6 +56,7 @@ const struct trail_step *trail_content(const struct trail *trail, size_t count)
 {
 	while (count--)
 		if (trail->steps[count].kind == TRAIL_CONTENT ||
+		    trail->steps[count].kind == TRAIL_NEW_CONTENT ||
 		    trail->steps[count].kind == TRAIL_GOOD_CONTENT)
 			return &trail->steps[count];
 	return NULL;
@@ -83,15 +84,15 @@ void trail_add(struct trail *trail, struct trail_step step)
 	trail->steps[trail->count++] = step;
 }
 
-void trail_add_content(struct trail *trail, uint32_t hash, int64_t sequence, bool was_healthy)
+void trail_add_content(struct trail *trail, struct trail_step step, bool was_healthy)
 {
 	const struct trail_step *last = trail_content(trail, trail->count);
 
-	if (last && last->hash == hash)
+	if (last && last->hash == step.hash)
 		return;
 	if (last && was_healthy)
 		trail->steps[last - trail->steps].kind = TRAIL_GOOD_CONTENT;
-	trail_add(trail, (struct trail_step){TRAIL_CONTENT, hash, sequence});
+	trail_add(trail, step);
 }
 
 void trail_remove(struct trail *trail, uint32_t hash)

@@ -14,9 +14,13 @@
 /* The letters are stored. */
 enum trail_kind {
 	TRAIL_CONTENT = 'c',
+	TRAIL_NEW_CONTENT = 'n',  /* It has added a Helm release. */
 	TRAIL_GOOD_CONTENT = 'g', /* The site was healthy when it got the next one. */
 	TRAIL_HOOK = 'h',
 	TRAIL_JOB = 'j',
+	/* The site has long had a Helm release that a restored hub has installed again.  The hash
+	 * is the identity of one of its objects. */
+	TRAIL_REINSTALLED = 'r',
 };
 
 struct trail_step {
@@ -43,7 +47,7 @@ bool trail_has(const struct trail *trail, enum trail_kind kind, uint32_t hash);
 /* A full trail loses its oldest step, but never its newest content. */
 void trail_add(struct trail *trail, struct trail_step step);
 /* Does nothing if the site has this content already. */
-void trail_add_content(struct trail *trail, uint32_t hash, int64_t sequence, bool was_healthy);
+void trail_add_content(struct trail *trail, struct trail_step step, bool was_healthy);
 /* Removes the newest step with this hash. */
 void trail_remove(struct trail *trail, uint32_t hash);
 

@@ -76,4 +76,47 @@ static inline const char *recover(unsigned flags)
 	return result;
 }
 
+#define RECEIPT BERLIN RECEIPT_KEYS "shop"
+
+static const char *const site_names[SITES] = {"berlin", "oslo", "rome"};
+
+#define assert_held(site, version) \
+	do { \
+		assert_string_equal(app_at(site), version); \
+		assert_string_equal(runs[site], ""); \
+		assert_contains(site_summary(site_names[site]), "The site has a release"); \
+	} while (0)
+
+#define assert_ready(site, version, jobs) \
+	do { \
+		assert_contains(site_summary(site_names[site]), "Ready"); \
+		assert_string_equal(app_at(site), version); \
+		assert_string_equal(runs[site], jobs); \
+	} while (0)
+
+static inline void begin_with_backup(void)
+{
+	begin_with_helm();
+	install(1);
+	runs[AT_BERLIN] = runs[AT_OSLO] = "";
+	back_up();
+}
+
+static inline void set_app(int version)
+{
+	put_app(version);
+	pass(SETTLE_S);
+}
+
+static inline void annotate_receipt(const char *name, const char *value)
+{
+	struct stored_object object;
+	struct stored_edit edit;
+
+	stored_open(&work, hub_get(RECEIPT), &object);
+	edit = stored_edit_copy(&work, &object);
+	stored_edit_annotate(&edit, name, bytes_of_string(value));
+	hub_put(RECEIPT, stored_edit_finish(&edit));
+}
+
 #endif

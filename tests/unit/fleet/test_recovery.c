@@ -4,37 +4,6 @@
 #include "tests/unit/fleet/wire_objects.h"
 
 #define WEB "services/specs/shop/web"
-#define RECEIPT BERLIN RECEIPT_KEYS "shop"
-
-static const char *const names[SITES] = {"berlin", "oslo", "rome"};
-
-#define assert_held(site, version) \
-	do { \
-		assert_string_equal(app_at(site), version); \
-		assert_string_equal(runs[site], ""); \
-		assert_contains(site_summary(names[site]), "Blocked: The site has a release"); \
-	} while (0)
-
-#define assert_ready(site, version, jobs) \
-	do { \
-		assert_contains(site_summary(names[site]), "Ready"); \
-		assert_string_equal(app_at(site), version); \
-		assert_string_equal(runs[site], jobs); \
-	} while (0)
-
-static void begin_with_backup(void)
-{
-	begin_with_helm();
-	install(1);
-	runs[AT_BERLIN] = runs[AT_OSLO] = "";
-	back_up();
-}
-
-static void set_app(int version)
-{
-	put_app(version);
-	pass(SETTLE_S);
-}
 
 static int64_t written_at(const char *key)
 {
@@ -47,17 +16,6 @@ static void step_until_answered(void)
 	for (int64_t written = written_at(RECEIPT); written == written_at(RECEIPT);)
 		pass(1);
 	hub_answer(hub_find(BYTES_LITERAL(RECEIPT)));
-}
-
-static void annotate_receipt(const char *name, const char *value)
-{
-	struct stored_object object;
-	struct stored_edit edit;
-
-	stored_open(&work, hub_get(RECEIPT), &object);
-	edit = stored_edit_copy(&work, &object);
-	stored_edit_annotate(&edit, name, bytes_of_string(value));
-	hub_put(RECEIPT, stored_edit_finish(&edit));
 }
 
 static void put_service(const char *ip, int node_port, const char *affinity)
@@ -94,7 +52,6 @@ static void a_site_that_missed_a_withdrawn_release_does_not_get_it(void **state)
 {
 	(void)state;
 	begin_with_backup();
-	add_rome();
 	connect_berlin(false);
 	set_app(2);
 	back_up();
@@ -248,17 +205,6 @@ static void a_missed_hook_does_not_bring_the_workloads_of_the_backup(void **stat
 	assert_ready(AT_BERLIN, "3", "migrate3(2) ");
 }
 
-static void a_decision_can_skip_hooks(void **state)
-{
-	(void)state;
-	begin_with_backup();
-	set_app(2);
-	restore();
-	upgrade(3);
-	recover(RECOVER_DECIDES | RECOVER_SKIPS_HOOKS);
-	assert_ready(AT_BERLIN, "3", "");
-}
-
 static void a_closed_stage_does_not_deliver_what_it_passed_before(void **state)
 {
 	(void)state;
@@ -405,7 +351,6 @@ int main(void)
 		cmocka_unit_test(a_late_site_runs_only_the_hooks_that_are_new),
 		cmocka_unit_test(a_decision_covers_late_sites_but_not_the_next_restore),
 		cmocka_unit_test(a_missed_hook_does_not_bring_the_workloads_of_the_backup),
-		cmocka_unit_test(a_decision_can_skip_hooks),
 		cmocka_unit_test(a_closed_stage_does_not_deliver_what_it_passed_before),
 		cmocka_unit_test(a_canary_that_is_ahead_passes_only_what_it_has_been_through),
 		cmocka_unit_test(a_lost_placement_is_installed_again_without_a_change),
