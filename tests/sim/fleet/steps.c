@@ -3,18 +3,13 @@
 
 #include "tests/sim/fleet/controllers.h"
 #include "tests/sim/fleet/episodes.h"
+#include "tests/sim/fleet/faults.h"
 #include "tests/sim/fleet/helm.h"
-#include "tests/sim/fleet/invariants.h"
 #include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/recovery.h"
 #include "tests/sim/fleet/servers.h"
 #include "tests/sim/fleet/sites.h"
 #include "tests/sim/fleet/windows.h"
-
-static struct sim_site *some_site(void)
-{
-	return &world.sites[below(world.site_count)];
-}
 
 /* The first Placement has more objects, and gets more of the changes. */
 static int some_placement(void)
@@ -186,6 +181,11 @@ static void approve(void)
 		operator_approve(i);
 }
 
+static void recover(void)
+{
+	recovery_run_command(some_placement());
+}
+
 static void reset_site(void)
 {
 	int placement = some_placement();
@@ -299,107 +299,6 @@ static void change_version(void)
 	struct sim_site *site = some_site();
 
 	site_set_version(site, FLEET_MINOR - one_in(3));
-}
-
-/* --- faults ----------------------------------------------------------------------------------- */
-
-static void break_site(void)
-{
-	struct sim_site *site = some_site();
-	int how = below(5);
-
-	site->is_cut |= how < 2;
-	site->is_stalled |= how == 2 || how == 3;
-	site->is_manager_down |= how == 4;
-	world_trace("  %s %s", site->name,
-		    how < 2   ? "is disconnected"
-		    : how < 4 ? "has a stalled link"
-			      : "loses its controller manager");
-}
-
-static void repair_site(void)
-{
-	struct sim_site *site = some_site();
-
-	world_trace("  %s is repaired", site->name);
-	site->is_cut = site->is_stalled = site->is_manager_down = false;
-	site_approve_held_changes(site);
-	invariants_note_approval(site);
-}
-
-static void fill_hub(void)
-{
-	world_trace("  the hub is full");
-	world.is_hub_full = true;
-}
-
-static void disturb_controller(void)
-{
-	int index = below(CONTROLLERS);
-	struct sim_controller *controller = &world.controllers[index];
-
-	if (!controller->controller) {
-		world_trace("  controller %d starts", index + 1);
-		controller_start(index);
-	} else if (one_in(2)) {
-		world_trace("  controller %d stops", index + 1);
-		controller_stop(index);
-	} else {
-		world_trace("  the watch of controller %d lags", index + 1);
-		controller->is_lagging = true;
-	}
-}
-
-static void repair_hub(void)
-{
-	world_trace("  the hub has room, and the watches catch up");
-	world.is_hub_full = false;
-	for (int i = 0; i < CONTROLLERS; i++)
-		world.controllers[i].is_lagging = false;
-	if (!world.controllers[0].controller)
-		controller_start(0);
-}
-
-static void restart_server(void)
-{
-	struct sim_site *site = one_in(2) ? some_site() : NULL;
-
-	world_trace("  %s restarts", site ? site->name : "the hub");
-	server_restart(site ? &site->server : &world.hub);
-}
-
-static void back_up_or_restore_hub(void)
-{
-	if (!world.hub.backup || one_in(3))
-		recovery_back_up_hub();
-	else
-		recovery_restore_hub();
-}
-
-static void recover(void)
-{
-	recovery_run_command(some_placement());
-}
-
-static void back_up_or_restore_site(void)
-{
-	struct sim_site *site = &world.sites[below(2)];
-	bool rolls_back = one_in(2);
-
-	if (!site->server.backup || one_in(3)) {
-		world_trace("  %s is backed up", site->name);
-		server_back_up(&site->server);
-		return;
-	}
-	world_trace("  %s is restored%s", site->name,
-		    rolls_back ? " with the policy rollback" : "");
-	count_path(PATH_SITE_RESTORE);
-	server_restore(&site->server, rolls_back);
-	site->reconciled = 0;
-	/* A rollback leaves out the objects whose changes were held at the time of the backup. */
-	if (rolls_back && site_held_changes(site))
-		invariants_note_takeover(site, object_index(BYTES_LITERAL("secrets/shop/pins")));
-	invariants_note_restore(site);
 }
 
 /* --- choosing steps --------------------------------------------------------------------------- */

@@ -246,6 +246,11 @@ static inline int below(int n)
 	return (int)chance_below(&world.chance, (unsigned)n);
 }
 
+static inline struct sim_site *some_site(void)
+{
+	return &world.sites[below(world.site_count)];
+}
+
 static inline void count_path(enum path path)
 {
 	world.result->paths[path]++;
