@@ -346,13 +346,14 @@ static const char *add_skip(const struct tracked_placement *placement, struct ro
 /* The result of one attempt. */
 enum attempt { ATTEMPT_DONE, ATTEMPT_REFUSED, ATTEMPT_AGAIN };
 
-static enum attempt try_approve(struct fleet_controller *controller, struct workspace *work,
-				const char *name, const char *revision,
-				enum fleet_approval approval, char *message)
+static enum attempt try_approve(struct fleet_controller *controller, const char *name,
+				const char *revision, enum fleet_approval approval, char *message)
 {
 	struct tracked_placement *placement = load_placement(controller, name, message);
 	struct rollout rollout;
+	struct workspace work;
 	const char *approved;
+	bool is_saved;
 
 	if (!placement)
 		return ATTEMPT_REFUSED;
@@ -370,12 +371,13 @@ static enum attempt try_approve(struct fleet_controller *controller, struct work
 	else if (revision && strcmp(revision, approved) != 0)
 		message_set(message, "revision %s is waiting for approval, not %s", approved,
 			    revision);
-	else
-		return control_save_rollout(controller, placement, &rollout,
-					    &(struct txn_draft){.work = work})
-			       ? ATTEMPT_DONE
-			       : ATTEMPT_AGAIN;
-	return ATTEMPT_REFUSED;
+	if (!approved || (revision && strcmp(revision, approved) != 0))
+		return ATTEMPT_REFUSED;
+	workspace_init(&work);
+	is_saved = control_save_rollout(controller, placement, &rollout,
+					&(struct txn_draft){.work = &work});
+	workspace_fini(&work);
+	return is_saved ? ATTEMPT_DONE : ATTEMPT_AGAIN;
 }
 
 static bool conclude(enum attempt attempt, char *message)
@@ -389,12 +391,9 @@ bool fleet_approve(struct fleet_controller *controller, const char *name, const 
 		   enum fleet_approval approval, char ret_message[FLEET_MESSAGE_BYTES])
 {
 	enum attempt attempt = ATTEMPT_AGAIN;
-	struct workspace work;
 
-	workspace_init(&work);
 	for (int i = 0; i < ATTEMPTS_MAX && attempt == ATTEMPT_AGAIN; i++)
-		attempt = try_approve(controller, &work, name, revision, approval, ret_message);
-	workspace_fini(&work);
+		attempt = try_approve(controller, name, revision, approval, ret_message);
 	return conclude(attempt, ret_message);
 }
 

@@ -106,7 +106,7 @@ void control_begin_round(struct fleet_controller *controller, struct workspace *
 	}
 	if (!stages || controller->dequeued < placement->barrier)
 		return;
-	/* `approve --now` covers an unfinished rollout, and the values that it has just followed. */
+	/* `approve --now` covers an unfinished rollout, and values that changed just before. */
 	if (rollout_has_passed(&rollout, placement->spec.stage_count - 1) &&
 	    llabs(controller->now_ms - rollout.urgent_ms) > placement->spec.deadline_ms)
 		rollout.urgent[0] = 0;

@@ -171,7 +171,7 @@ void control_judge_rollback(struct fleet_controller *controller, struct site_slo
 
 /* --- the receipt ------------------------------------------------------------------------------ */
 
-/* A stage remembers only its last release, so any earlier one counts with which the site is ready. */
+/* A stage remembers only its last release, so an earlier one counts if the site is ready. */
 bool control_note_good(const struct site_slot *slot, int64_t now_ms, struct receipt_notes *notes)
 {
 	const struct rollout_stage *stage = &slot->placement->rollout.stages[slot->stage];

@@ -113,7 +113,7 @@ static bool is_earlier(const struct site_slot *slot, const char *revision)
 	return !strcmp(revision, slot->receipt.notes.good);
 }
 
-/* Helm often times out before the night.  Its hook would then migrate for workloads that never come. */
+/* Helm often times out before the night.  No new workloads would then follow its migration. */
 static bool would_be_stranded(const struct site_slot *slot)
 {
 	return slot->site->window.text && slot->window.starts_upgrade &&

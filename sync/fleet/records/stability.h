@@ -16,7 +16,7 @@ struct stability {
 	int64_t ready_ms;   /* when it did */
 	int64_t is_early;   /* The last relapse began during the soak time. */
 	int64_t unready_ms; /* when the present relapse began, or 0 */
-	int64_t is_scaling; /* A workload's spec changed before that relapse, so it does not count. */
+	int64_t is_scaling; /* A spec changed before that relapse, so it does not count. */
 	int64_t specs; /* the sum of the workloads' generations at the last change of readiness */
 	int64_t relapses;
 	int64_t counted_ms; /* when the last one was counted */
