@@ -13,7 +13,7 @@ void upgrade_chart(void);
 void miss_upgrade_and_fail(void);
 /* The windows close while one upgrade follows another. */
 void upgrade_at_dawn(void);
-/* The backup has answers that are still fresh after the restore, although a release lies between. */
+/* The answers in the backup are still fresh after the restore, but a release lies between. */
 void lose_one_release(void);
 void lose_upgrades(void);
 

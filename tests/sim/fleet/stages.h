@@ -9,7 +9,7 @@
 
 struct stage_truth {
 	int selected, ready, progressing, failed;
-	int recovering; /* They have been ready, and the deadline of their delivery has not passed. */
+	int recovering; /* They have been ready, and are within the deadline of their delivery. */
 	int rolled_back;
 	int ahead;		  /* of a restored hub */
 	int absent, ready_absent; /* what --skip-away may leave out */
