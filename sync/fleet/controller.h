@@ -21,9 +21,10 @@ struct fleet_config {
 	const struct fleet_store *store;
 	const struct rules *rules; /* the hub's */
 	int kubernetes_minor;	   /* of the fleet apiserver; 0: sites' versions are not checked */
-	int64_t quiet_ms;	   /* how long objects must be unchanged to become a revision */
-	size_t txn_objects_max;	   /* 0: FLEET_TXN_OBJECTS_MAX */
-	const char *only_site;	   /* for commands: ignore all other sites; NULL: none is ignored */
+	int binary_minor; /* the newest version as which that apiserver may have stored objects */
+	int64_t quiet_ms; /* how long objects must be unchanged to become a revision */
+	size_t txn_objects_max; /* 0: FLEET_TXN_OBJECTS_MAX */
+	const char *only_site;	/* for commands: ignore all other sites; NULL: none is ignored */
 	struct time_zones zones;
 };
 

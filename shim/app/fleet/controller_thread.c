@@ -189,13 +189,14 @@ static int64_t quiet_period_ms(const struct invocation *call)
 }
 
 static int start(struct controller_thread *thread, const struct invocation *call,
-		 struct hub_client *hub, int kubernetes_minor)
+		 struct hub_client *hub, const struct apiserver_settings *settings)
 {
 	char problem[STORE_PROBLEM_BYTES];
 	struct fleet_config config = {
 		.zones = time_zones_of_system(),
 		.store = &thread->store.store,
-		.kubernetes_minor = kubernetes_minor,
+		.kubernetes_minor = settings->emulated_minor,
+		.binary_minor = settings->binary.minor,
 		.quiet_ms = quiet_period_ms(call),
 	};
 	int status = stored_rules_publish(hub->etcd, invocation_text(call, "--sync-rules"),
@@ -203,7 +204,7 @@ static int start(struct controller_thread *thread, const struct invocation *call
 	struct etcd_client *client;
 
 	if (!status)
-		status = stored_version_publish(hub->etcd, kubernetes_minor);
+		status = stored_version_publish(hub->etcd, config.kubernetes_minor);
 	if (status)
 		return status;
 	if (stored_object_update(hub->etcd, FLEET_OBJECTS PLACEMENT_DEFINITION, make_definition,
@@ -238,7 +239,8 @@ static void keep_freed_memory(void)
 }
 
 int controller_thread_start(const struct invocation *call, struct hub_client *hub,
-			    int kubernetes_minor, struct controller_thread **ret_thread)
+			    const struct apiserver_settings *settings,
+			    struct controller_thread **ret_thread)
 {
 	struct controller_thread *thread = calloc(1, sizeof(*thread));
 	int status;
@@ -249,7 +251,7 @@ int controller_thread_start(const struct invocation *call, struct hub_client *hu
 	}
 	thread->keys = BUFFER_INIT(2 * QUEUE_BYTES_MAX);
 	keep_freed_memory();
-	status = start(thread, call, hub, kubernetes_minor);
+	status = start(thread, call, hub, settings);
 	if (status)
 		controller_thread_stop(thread);
 	else

@@ -13,7 +13,8 @@ struct controller_thread;
 /* Installs the definition of Placement, and reads --sync-rules and --quiet-period.  The hub client
  * must outlive the thread.  Returns an exit status; messages go to stderr. */
 int controller_thread_start(const struct invocation *call, struct hub_client *hub,
-			    int kubernetes_minor, struct controller_thread **ret_thread);
+			    const struct apiserver_settings *settings,
+			    struct controller_thread **ret_thread);
 /* Enables dry runs.  The server must be ready, and must outlive the thread. */
 void controller_thread_use_apiserver(struct controller_thread *thread,
 				     const struct apiserver *server);

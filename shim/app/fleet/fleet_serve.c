@@ -146,7 +146,7 @@ static int serve(struct fleet_service *fleet)
 	bool is_failing = false;
 	int64_t pause_ms = update_sites(fleet, &is_failing);
 	int status = controller_thread_start(fleet->server.call, &fleet->server.hub,
-					     fleet->settings.emulated_minor, &fleet->controller);
+					     &fleet->settings, &fleet->controller);
 
 	if (!status)
 		status = apiserver_start(&fleet->server, &fleet->settings);

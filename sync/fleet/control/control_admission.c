@@ -48,7 +48,7 @@ static json_t *keep_delivered(json_t *best, const struct fleet_revision *target,
 /* The caller releases the result, which is NULL if no class is the default. */
 static json_t *find_default(struct site_lookup *lookup, const char *prefix)
 {
-	const struct fleet_revision *target = lookup->target;
+	const struct fleet_revision *target = lookup->delivery->destination;
 	struct range_result classes = lookup_read(lookup, bytes_of_string(prefix));
 	struct bytes twin = site_twin_key(lookup->work, lookup->delivery->site, BYTES_LITERAL(""));
 	json_t *best = NULL;
@@ -107,7 +107,7 @@ static void admit_ingress(struct site_lookup *lookup, struct site_change *change
 /* Claims are written before classes, so the site would choose before it has a delivered default. */
 static struct bytes admit_claim(struct site_lookup *lookup, struct bytes claim)
 {
-	json_t *class = keep_delivered(NULL, lookup->target, "storageclasses/");
+	json_t *class = keep_delivered(NULL, lookup->delivery->destination, "storageclasses/");
 	json_t *json = class ? stored_json(claim) : NULL;
 
 	if (json && !object_json_at(json, "spec.storageClassName") &&

@@ -27,7 +27,7 @@ static bool may_be_of_class(struct bytes value, const char *class)
 static bool may_have_volume(struct site_lookup *lookup, const char *class)
 {
 	struct range_result volumes = lookup_read(lookup, BYTES_LITERAL(VOLUME_KEYS));
-	const struct fleet_revision *target = lookup->target;
+	const struct fleet_revision *target = lookup->delivery->destination;
 
 	for (size_t i = 0; i < target->count; i++)
 		if (key_starts_with(target->objects[i].key, VOLUME_KEYS) &&
@@ -45,7 +45,7 @@ static bool is_lacking(struct site_lookup *lookup, const struct class_use *use)
 	struct bytes key = workspace_format(lookup->work, "%s%s", prefix, use->name);
 
 	if (key_starts_with(key, "priorityclasses/system-") || !lookup_is_visible(lookup, key) ||
-	    lookup_object(lookup, key).size)
+	    revision_find(lookup->delivery->destination, key) || lookup_object(lookup, key).size)
 		return false;
 	if (use->kind == CLASS_STORAGE)
 		return !may_have_volume(lookup, use->name);

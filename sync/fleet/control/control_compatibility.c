@@ -17,7 +17,7 @@ struct compatibility_check {
 	struct site_lookup lookup;
 	struct definition_cache definitions;
 	struct site_slot *slot;
-	bool has_fleet_version;
+	int minor; /* of the site's Kubernetes; 0: unknown */
 	bool must_wait;
 	char message[FLEET_MESSAGE_BYTES];
 };
@@ -66,7 +66,8 @@ static bool check_ranges(struct compatibility_check *check, const struct site_ch
 		const char *address = addresses.list[i].text;
 
 		if (service_address_is_port(address) || !service_ranges_exclude(&ranges, address) ||
-		    has_address(work, change->twin.value, address))
+		    has_address(work, change->twin.value, address) ||
+		    (change->twin.mod_revision && has_address(work, change->before, address)))
 			continue;
 		message_set(check->message,
 			    "%.*s has the address %s in spec.clusterIPs, which is outside the "
@@ -85,15 +86,14 @@ static bool check_version(struct compatibility_check *check)
 {
 	const struct range_op range = {.key = BYTES_LITERAL("minions/"), .limit = NODES_MAX};
 	struct site_lookup *lookup = &check->lookup;
-	int fleet_minor = lookup->controller->config.kubernetes_minor, minor;
+	int fleet_minor = lookup->controller->config.kubernetes_minor;
 	const struct range_result *nodes;
 
 	if (!fleet_minor || !lookup->target->count || lookup->delivery->receipt.applying[0])
 		return true;
 	nodes = control_read_twin(lookup->controller, lookup->work, lookup->delivery->site, range);
-	minor = nodes ? site_minor_version(nodes) : 0;
-	check->has_fleet_version = minor == fleet_minor;
-	return site_check_version(minor, fleet_minor, check->message);
+	check->minor = nodes ? site_minor_version(nodes) : 0;
+	return site_check_version(check->minor, fleet_minor, check->message);
 }
 
 /* Plain data and custom resources have no feature gates.  A dry run of a large definition can take longer than a request may. */
@@ -105,28 +105,54 @@ static bool needs_dry_run(struct bytes key)
 	       slice_until(resource, '.').size == resource.size;
 }
 
-/* The fleet API server may have stored the object while it ran as a newer version.  Its answer says nothing about a newer site.  The object is sent without the site's values, so that all sites share one answer. */
+/* Whether the site already has a version of the object for which the dry run finds the same. */
+static enum fleet_validity excuse_by_use(const struct fleet_store *store,
+					 const struct site_change *change, const char *problem)
+{
+	char earlier[FLEET_MESSAGE_BYTES];
+	enum fleet_validity validity;
+
+	if (!change->old || !change->twin.mod_revision)
+		return FLEET_INVALID;
+	validity = store->supports(store->context, change->key, change->old->value, earlier);
+	if (validity == FLEET_VALIDITY_UNKNOWN)
+		return validity;
+	return validity == FLEET_INVALID && !strcmp(earlier, problem) ? FLEET_VALID : FLEET_INVALID;
+}
+
+/* The fleet API server may have stored the object while it ran as a newer version.  Its answer is certain for a site of its present version, and a precaution for a site between the two.  The object is sent without the site's values, so that all sites share one answer. */
 static bool check_support(struct compatibility_check *check, const struct site_change *change)
 {
 	const struct fleet_config *config = &check->lookup.controller->config;
+	const struct fleet_store *store = config->store;
+	bool is_newer = check->minor > config->kubernetes_minor;
 	char problem[FLEET_MESSAGE_BYTES];
 	enum fleet_validity validity;
 
-	if (!check->has_fleet_version || !needs_dry_run(change->key))
+	if (!check->minor || !needs_dry_run(change->key))
 		return true;
-	if (!config->store->supports) {
-		check->slot->is_unvalidated = true;
+	check->slot->is_unvalidated |= !store->supports;
+	if (!store->supports || (is_newer && check->minor >= config->binary_minor))
 		return true;
-	}
-	validity = config->store->supports(config->store->context, change->key, change->new->value,
-					   problem);
+	validity = store->supports(store->context, change->key, change->new->value, problem);
+	if (validity == FLEET_INVALID && is_newer)
+		validity = excuse_by_use(store, change, problem);
 	check->must_wait |= validity == FLEET_VALIDITY_UNKNOWN;
-	if (validity == FLEET_INVALID)
+	if (validity != FLEET_INVALID)
+		return true;
+	if (is_newer)
+		message_set(check->message,
+			    "%.*s may not suit the site's Kubernetes 1.%d, because 1.%d %s. "
+			    "Upgrade the site to 1.%d, or change the object. If all selected sites "
+			    "support it, annotate it with " SKIP_CHECKS_ANNOTATION "=true",
+			    BYTES_ARGS(change->key), check->minor, config->kubernetes_minor,
+			    problem, config->binary_minor);
+	else
 		message_set(check->message,
 			    "%.*s does not suit the site's Kubernetes 1.%d, which %s. Upgrade the "
 			    "site, or change the object",
-			    BYTES_ARGS(change->key), config->kubernetes_minor, problem);
-	return validity != FLEET_INVALID;
+			    BYTES_ARGS(change->key), check->minor, problem);
+	return false;
 }
 
 /* --- all changes ------------------------------------------------------------------------------ */
@@ -185,6 +211,11 @@ bool control_check_compatibility(struct fleet_controller *controller, struct wor
 	if (passes && !check.must_wait)
 		return true;
 	slot->is_incompatible = !passes;
-	text_set(message, FLEET_MESSAGE_BYTES, check.message);
+	message_set(message, "%s%s", check.message,
+		    !passes && delivery->target != delivery->destination &&
+				    delivery->receipt.sequence
+			    ? ". The site must run a missed Helm hook with the objects of that "
+			      "time, so a later correction may not help"
+			    : "");
 	return false;
 }

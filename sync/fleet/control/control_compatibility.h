@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* control_compatibility.h - checks whether a site would keep the objects as they are delivered.
  *
- * Only evidence blocks a site, so what the twin does not show passes.  Internal to sync/fleet. */
+ * What the twin does not show passes.  Internal to sync/fleet. */
 #ifndef SYNC_FLEET_CONTROL_CONTROL_COMPATIBILITY_H
 #define SYNC_FLEET_CONTROL_CONTROL_COMPATIBILITY_H
 

@@ -272,6 +272,8 @@ static struct fleet_revision replay_of(const struct hook_route *route, struct ho
 	int64_t recovering = route->receipt->recovering;
 	struct fleet_revision final;
 
+	if (route->delivery->keeps_base && is_pre_hook(route, step.run))
+		return hook_steps_on_base(route->work, &step);
 	if (step.run->sequence >= recovering || !route->delivery->recovering)
 		return hook_steps_replay(route->work, &step);
 	for (const struct hook_run *run = step.run; run < end && run->sequence < recovering; run++)

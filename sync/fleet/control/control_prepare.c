@@ -79,6 +79,56 @@ static void forget_removed_jobs(struct job_list *awaited, const struct fleet_rev
 			job_list_remove(awaited, awaited->ids[i]);
 }
 
+static bool prepare_changes(struct fleet_controller *controller, struct workspace *work,
+			    struct site_slot *slot, struct site_delivery *delivery, char *message)
+{
+	const struct receipt *receipt = &delivery->receipt;
+
+	forget_removed_jobs(&delivery->receipt.awaited, delivery->target);
+	delivery->changes = site_changes_between(work, delivery->base, delivery->target,
+						 receipt->request == REQUEST_RESET);
+	if (!read_twins(controller, work, slot, delivery))
+		return false;
+	slot->has_bad_value = !control_render_fields(controller, work, slot, delivery, message);
+	slot->is_unvalidated = receipt->fields && !controller->config.store->validate;
+	return !slot->has_bad_value && control_expand_claims(controller, work, delivery, message) &&
+	       control_admit(controller, work, delivery->target, delivery) &&
+	       control_check_site(controller, work, slot, delivery, message);
+}
+
+/* A missed hook may have run beside objects that never suited the site.  If the destination corrects them, the site leaves them out. */
+static bool prepare_step(struct fleet_controller *controller, struct workspace *work,
+			 struct site_slot *slot, struct site_delivery *delivery, char *message)
+{
+	struct site_delivery direct = *delivery, on_base = *delivery;
+
+	if (!control_route_hooks(controller, work, slot->placement, delivery, message))
+		return false;
+	if (prepare_changes(controller, work, slot, delivery, message))
+		return true;
+	if (!slot->is_incompatible || !delivery->is_intermediate)
+		return false;
+	slot->is_incompatible = false;
+	on_base.keeps_base = true;
+	*delivery = on_base;
+	return prepare_changes(controller, work, slot, &direct, message) &&
+	       control_route_hooks(controller, work, slot->placement, delivery, message) &&
+	       prepare_changes(controller, work, slot, delivery, message);
+}
+
+/* The receipt of a new site has no sequence while the site runs its install hooks. */
+static const struct fleet_revision *find_destination(struct fleet_controller *controller,
+						     const struct site_slot *slot,
+						     const struct site_delivery *delivery)
+{
+	const struct fleet_revision *current = NULL;
+
+	if (delivery->receipt.applying[0] && !delivery->receipt.sequence)
+		current = control_revision(controller, slot->placement,
+					   slot->placement->rollout.current);
+	return current ? current : delivery->target;
+}
+
 static bool prepare(struct fleet_controller *controller, struct workspace *work,
 		    struct site_slot *slot, struct site_delivery *delivery, char *message)
 {
@@ -100,19 +150,10 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 			    delivery->placement, delivery->site);
 		return false;
 	}
-	if (!receipt->applying[0] && delivery->revision[0] &&
-	    !control_route_hooks(controller, work, slot->placement, delivery, message))
-		return false;
-	forget_removed_jobs(&delivery->receipt.awaited, delivery->target);
-	delivery->changes = site_changes_between(work, delivery->base, delivery->target,
-						 receipt->request == REQUEST_RESET);
-	if (!read_twins(controller, work, slot, delivery))
-		return false;
-	slot->has_bad_value = !control_render_fields(controller, work, slot, delivery, message);
-	slot->is_unvalidated = receipt->fields && !controller->config.store->validate;
-	return !slot->has_bad_value && control_expand_claims(controller, work, delivery, message) &&
-	       control_admit(controller, work, delivery->target, delivery) &&
-	       control_check_site(controller, work, slot, delivery, message);
+	delivery->destination = find_destination(controller, slot, delivery);
+	if (receipt->applying[0] || !delivery->revision[0])
+		return prepare_changes(controller, work, slot, delivery, message);
+	return prepare_step(controller, work, slot, delivery, message);
 }
 
 bool control_prepare(struct fleet_controller *controller, struct workspace *work,

@@ -49,7 +49,9 @@ struct site_delivery {
 	const char *revision; /* "" for a removal */
 	int64_t sequence;
 	const struct fleet_revision *base, *target;
-	const struct fleet_revision *recovering; /* onto which the site was rebased, or NULL */
+	const struct fleet_revision *recovering;  /* onto which the site was rebased, or NULL */
+	const struct fleet_revision *destination; /* the target that follows all hooks */
+	bool keeps_base; /* a missed pre-upgrade hook runs beside the objects that the site has */
 	bool is_intermediate; /* the target is no release, but runs a hook or undoes a failure */
 	int64_t installed; /* the position in the hook log that the site once had, if it was read */
 	struct site_values values;

@@ -158,6 +158,7 @@ static inline struct fleet_controller *hub_new_controller(const char *only_site)
 	return fleet_controller_new(&(struct fleet_config){.store = only_site ? &store : &serving,
 							   .rules = rules,
 							   .kubernetes_minor = 37,
+							   .binary_minor = 39,
 							   .quiet_ms = 2000,
 							   .txn_objects_max = 2,
 							   .only_site = only_site});

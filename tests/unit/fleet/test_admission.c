@@ -12,6 +12,7 @@ static bool admit(struct site_change *change, const struct fleet_revision *targe
 	struct site_delivery delivery = {.rules = rules,
 					 .site = "berlin",
 					 .placement = "shop",
+					 .destination = target,
 					 .changes = {change, 1},
 					 .read_end = 1};
 

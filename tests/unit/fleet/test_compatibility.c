@@ -2,7 +2,7 @@
 /* Sites whose version, definitions, classes or Service ranges differ from the fleet's. */
 #include "sync/fleet/control/control_compatibility.h"
 #include "sync/fleet/objects/lost_fields.h"
-#include "tests/unit/fleet/shop.h"
+#include "tests/unit/fleet/helm_app.h"
 
 #define WIDGETS "apiextensions.k8s.io/customresourcedefinitions/widgets.example.com"
 #define WIDGET "example.com/widgets/shop/x"
@@ -292,19 +292,24 @@ static void set_version(const char *registry, int minor)
 			  TEXT("'status':{'nodeInfo':{'kubeletVersion':'v1.%d.1'}}", minor)));
 }
 
-static void a_disabled_field_blocks_only_the_sites_of_that_version(void **state)
+static void a_disabled_field_blocks_only_the_older_sites(void **state)
 {
 	(void)state;
 	hub.supports = supports;
 	answer = FLEET_INVALID;
 	begin_with(WEB, "'new':1");
 	set_version(BERLIN, 36);
-	set_version(OSLO, 38);
+	set_version(OSLO, 39);
 	assert_blocked("", "1.36");
 	set_version(BERLIN, 37);
 	assert_blocked(WEB, "spec.new");
 	assert_contains(site_summary("oslo"), "Ready:");
 	set_version(BERLIN, 38);
+	assert_blocked(WEB, SKIP_CHECKS_ANNOTATION);
+	set_version(BERLIN, 39);
+	assert_delivered();
+	set_version(BERLIN, 38);
+	put(FLEET_OBJECTS, WEB, "'new':1,'replicas':2");
 	assert_delivered();
 }
 
@@ -323,6 +328,44 @@ static void a_rollout_waits_for_the_api_server_without_halting(void **state)
 	assert_string_equal(settle(), "Complete");
 }
 
+static void a_class_may_follow_an_install_hook(void **state)
+{
+	(void)state;
+	begin_with_helm();
+	install(1);
+	hub_put(FLEET_OBJECTS "storageclasses/x",
+		object_of("Any", FLEET_UID,
+			  "'annotations':{'meta.helm.sh/release-name':'app','meta.helm.sh/"
+			  "release-namespace':'shop'},",
+			  "'spec':{}"));
+	put(FLEET_OBJECTS, CLAIM, STORAGE);
+	pass(SETTLE_S);
+	add_rome();
+}
+
+static void upgrade_web(int version, const char *spec)
+{
+	finish_hook(put_hook("migrate", version, "pre-upgrade", "upgrade"));
+	put_app(version);
+	put(FLEET_OBJECTS, WEB, spec);
+	pass(4 * SETTLE_S);
+}
+
+static void a_correction_passes_a_hook_that_ran_beside_the_unsuitable_object(void **state)
+{
+	(void)state;
+	install_and_disconnect();
+	reconnect();
+	put(OSLO, "runtimeclasses/x", "");
+	upgrade_web(2, POD(RUNTIME));
+	upgrade_web(3, POD(RUNTIME));
+	assert_blocked(WEB, "RuntimeClass");
+	assert_string_equal(runs[AT_BERLIN], "migrate2(1) ");
+	upgrade_web(4, POD(""));
+	assert_delivered();
+	assert_string_equal(runs[AT_BERLIN], "migrate2(1) migrate3(1) migrate4(1) ");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -337,7 +380,9 @@ int main(void)
 		cmocka_unit_test(a_new_cluster_ip_must_be_in_a_reported_range),
 		cmocka_unit_test(a_service_waits_briefly_for_the_first_report),
 		cmocka_unit_test(malformed_ranges_are_unknown),
-		cmocka_unit_test(a_disabled_field_blocks_only_the_sites_of_that_version),
+		cmocka_unit_test(a_disabled_field_blocks_only_the_older_sites),
+		cmocka_unit_test(a_class_may_follow_an_install_hook),
+		cmocka_unit_test(a_correction_passes_a_hook_that_ran_beside_the_unsuitable_object),
 		cmocka_unit_test(a_rollout_waits_for_the_api_server_without_halting),
 	};
 
