@@ -8,7 +8,8 @@ set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=tests/fleet/lib.sh
 . "$root/tests/fleet/lib.sh"
-kube-apiserver --version | grep -q 'v1\.37\.' || skip "the test uses the differences between Kubernetes 1.34 and 1.37"
+kube-apiserver --version | grep 'v1\.37\.' >/dev/null ||
+	skip "the test uses the differences between Kubernetes 1.34 and 1.37"
 
 berlin() { at_site berlin "$@"; }
 rome() { at_site rome "$@"; }

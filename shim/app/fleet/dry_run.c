@@ -52,7 +52,8 @@ static const char *resource_of(struct workspace *work, struct bytes key)
 	return (const char *)WORKSPACE_JOIN(work, bytes_of(text, strcspn(text, "/"))).data;
 }
 
-/* Returns the HTTP status or 0, and replaces *answer with the object, or the Status of a failure. */
+/* Returns the HTTP status or 0, and replaces *answer with the object, or the Status of a
+ * failure. */
 static int post(const struct apiserver *server, struct bytes key, const json_t *object,
 		json_t **answer)
 {

@@ -19,9 +19,11 @@
 #define ROUND_PAUSE_FACTOR 5 /* times a round's duration, which bounds the load of a large fleet */
 
 /* Webhooks run at the sites, and the other two admission plugins need controllers. */
-#define PLUGINS_OF_SITES "ValidatingAdmissionWebhook,MutatingAdmissionWebhook,ServiceAccount,ResourceQuota"
+#define PLUGINS_OF_SITES \
+	"ValidatingAdmissionWebhook,MutatingAdmissionWebhook,ServiceAccount,ResourceQuota"
 /* These would apply the fleet's classes, which may be meant for other sites. */
-#define PLUGINS_OF_CLASSES "DefaultStorageClass,DefaultIngressClass,Priority,PersistentVolumeClaimResize"
+#define PLUGINS_OF_CLASSES \
+	"DefaultStorageClass,DefaultIngressClass,Priority,PersistentVolumeClaimResize"
 
 struct fleet_service {
 	struct apiserver_settings settings;

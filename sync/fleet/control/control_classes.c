@@ -49,7 +49,8 @@ static bool is_lacking(struct site_lookup *lookup, const struct class_use *use)
 		return false;
 	if (use->kind == CLASS_STORAGE)
 		return !may_have_volume(lookup, use->name);
-	/* Some ingress controllers work without IngressClasses.  Every cluster has PriorityClasses, so a twin without any is filtered. */
+	/* Some ingress controllers work without IngressClasses.  Every cluster has
+	 * PriorityClasses, so a twin without any is filtered. */
 	return use->kind == CLASS_RUNTIME || lookup_read(lookup, bytes_of_string(prefix)).kv_count;
 }
 

@@ -96,7 +96,8 @@ static bool check_version(struct compatibility_check *check)
 	return site_check_version(check->minor, fleet_minor, check->message);
 }
 
-/* Plain data and custom resources have no feature gates.  A dry run of a large definition can take longer than a request may. */
+/* Plain data and custom resources have no feature gates.  A dry run of a large definition can
+ * take longer than a request may. */
 static bool needs_dry_run(struct bytes key)
 {
 	struct bytes resource = slice_until(key, '/');
@@ -120,7 +121,9 @@ static enum fleet_validity excuse_by_use(const struct fleet_store *store,
 	return validity == FLEET_INVALID && !strcmp(earlier, problem) ? FLEET_VALID : FLEET_INVALID;
 }
 
-/* The fleet API server may have stored the object while it ran as a newer version.  Its answer is certain for a site of its present version, and a precaution for a site between the two.  The object is sent without the site's values, so that all sites share one answer. */
+/* The fleet API server may have stored the object while it ran as a newer version.  Its answer
+ * is certain for a site of its present version, and a precaution for a site between the two.
+ * The object is sent without the site's values, so that all sites share one answer. */
 static bool check_support(struct compatibility_check *check, const struct site_change *change)
 {
 	const struct fleet_config *config = &check->lookup.controller->config;

@@ -96,7 +96,8 @@ static bool prepare_changes(struct fleet_controller *controller, struct workspac
 	       control_check_site(controller, work, slot, delivery, message);
 }
 
-/* A missed hook may have run beside objects that never suited the site.  If the destination corrects them, the site leaves them out. */
+/* A missed hook may have run beside objects that never suited the site.  If the destination
+ * corrects them, the site leaves them out. */
 static bool prepare_step(struct fleet_controller *controller, struct workspace *work,
 			 struct site_slot *slot, struct site_delivery *delivery, char *message)
 {

@@ -28,10 +28,19 @@ static const struct site_slot *berlin(void)
 }
 
 #define assert_blocked(key, cause) \
-	do { settle(); assert_contains(site_summary("berlin"), TEXT("Blocked: %s", key)); assert_contains(site_summary("berlin"), cause); assert_int_equal(berlin()->state, DELIVERY_BLOCKED); assert_true(berlin()->is_incompatible); } while (0)
+	do { \
+		settle(); \
+		assert_contains(site_summary("berlin"), TEXT("Blocked: %s", key)); \
+		assert_contains(site_summary("berlin"), cause); \
+		assert_int_equal(berlin()->state, DELIVERY_BLOCKED); \
+		assert_true(berlin()->is_incompatible); \
+	} while (0)
 
 #define assert_delivered() \
-	do { settle(); assert_contains(site_summary("berlin"), "Ready:"); } while (0)
+	do { \
+		settle(); \
+		assert_contains(site_summary("berlin"), "Ready:"); \
+	} while (0)
 
 static void define(const char *registry, const char *version, const char *properties)
 {
