@@ -91,7 +91,9 @@ static struct bytes find_revision(struct fleet_controller *controller, struct wo
 	struct bytes cause;
 
 	if (!good || !good->count || !failed || !migrated)
-		return BYTES_LITERAL("the hub knows no earlier revision with which it was ready");
+		return BYTES_LITERAL(
+			"the hub knows no earlier revision with which it was ready. Before you "
+			"revert the update, check whether it has migrated data");
 	cause = rollback_find_migration(work, good, migrated);
 	if (!cause.size && migrated != failed)
 		cause = rollback_find_migration(work, good, failed);

@@ -61,6 +61,12 @@ static bool only_installs(const struct fleet_revision *base, const struct fleet_
 	       (!has_application || hook_steps_differ_only_in_hooks(base, target));
 }
 
+/* Also true for a site whose window was removed while it waited. */
+static bool uses_window(const struct site_slot *slot)
+{
+	return slot->site->window.text || slot->receipt.notes.due_ms;
+}
+
 void control_judge_window(struct fleet_controller *controller, struct site_slot *slot)
 {
 	struct tracked_placement *placement = slot->placement;
@@ -71,9 +77,9 @@ void control_judge_window(struct fleet_controller *controller, struct site_slot 
 	const struct revision_object *hook;
 
 	judge_site(controller, window);
-	if (!window->text || (found->judged_ms == window->judged_ms &&
-			      found->delivery == receipt->delivered_generation &&
-			      found->sequence == placement->rollout.sequence))
+	if (!uses_window(slot) || (found->judged_ms == window->judged_ms &&
+				   found->delivery == receipt->delivered_generation &&
+				   found->sequence == placement->rollout.sequence))
 		return;
 	base = control_revision(controller, placement, receipt->revision);
 	target = control_revision(controller, placement, placement->rollout.current);
@@ -82,7 +88,7 @@ void control_judge_window(struct fleet_controller *controller, struct site_slot 
 		.only_installs = base && target && only_installs(base, target)};
 	hook = base && target ? rollback_find_preparation(base, target) : NULL;
 	found->starts_upgrade = hook && hook->facts.is_hook_run;
-	found->is_missed = receipt->notes.due_ms &&
+	found->is_missed = window->text && receipt->notes.due_ms &&
 			   window_count_between(json_string_value(window->text),
 						&controller->config.zones, receipt->notes.due_ms,
 						controller->now_ms, MISSED_MAX) >= MISSED_MAX;
@@ -116,7 +122,7 @@ static bool is_earlier(const struct site_slot *slot, const char *revision)
 /* Helm often times out before the night.  No new workloads would then follow its migration. */
 static bool would_be_stranded(const struct site_slot *slot)
 {
-	return slot->site->window.text && slot->window.starts_upgrade &&
+	return uses_window(slot) && slot->window.starts_upgrade &&
 	       slot->placement->has_helm_given_up && !slot->receipt.applying[0] &&
 	       !slot->receipt.request && !control_must_roll_back(slot);
 }

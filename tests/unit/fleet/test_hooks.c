@@ -309,6 +309,9 @@ static void a_site_with_a_window_runs_no_migration_that_helm_has_given_up(void *
 	assert_true(approve_as(APPROVE_NOW));
 	pass(SETTLE_S);
 	assert_contains(site_summary("berlin"), "Helm no longer waits");
+	put_site("berlin", "", "twin");
+	hub_restart_controller();
+	pass(SETTLE_S);
 	assert_string_equal(runs[AT_BERLIN], "");
 }
 
