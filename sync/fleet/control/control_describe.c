@@ -124,6 +124,8 @@ void control_describe(const struct site_slot *slot, char ret_message[FLEET_MESSA
 			    receipt_latest(&slot->receipt));
 		append(ret_message, sentence);
 	}
+	if (slot->state == DELIVERY_AWAY && slot->is_incompatible && slot->blocked)
+		append(ret_message, slot->blocked);
 	control_describe_rollback(slot, sentence);
 	append(ret_message, sentence);
 	control_describe_window(slot, sentence);

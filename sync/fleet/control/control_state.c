@@ -126,7 +126,7 @@ static void count_skipped(struct tracked_placement *placement)
 		struct stage_counts *counts = &placement->situation.counts[i];
 
 		if (stage->skips_away && !strcmp(stage->name, placement->spec.stages[i].name))
-			counts->skipped = counts->states[DELIVERY_AWAY];
+			counts->skipped = counts->skippable;
 	}
 }
 
@@ -149,6 +149,7 @@ void control_count(struct fleet_controller *controller, struct tracked_placement
 		counts->states[slot->state]++;
 		if (slot->state == DELIVERY_BLOCKED)
 			count_blocked(slot, counts);
+		counts->skippable += slot->state == DELIVERY_AWAY && !slot->is_incompatible;
 		counts->recovering += slot->state == DELIVERY_PROGRESSING &&
 				      control_was_ready(slot) && slot->stability.unready_ms &&
 				      !strcmp(slot->receipt.revision, placement->rollout.current);

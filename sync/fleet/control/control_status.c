@@ -45,7 +45,7 @@ static void describe_shortage(const struct tracked_placement *placement, char *m
 	long long ready = counts->ready, needed = rollout_sites_needed(stage, counts);
 	char advice[FLEET_MESSAGE_BYTES] = "";
 
-	if (counts->states[DELIVERY_AWAY] + counts->ready_disconnected > counts->skipped)
+	if (counts->skippable + counts->ready_disconnected > counts->skipped)
 		message_set(advice,
 			    ". To go on without the sites that are away, run: kedge fleet approve "
 			    "%s --skip-away",
@@ -213,7 +213,8 @@ static bool has_problem(const struct site_slot *slot)
 	return slot->stage != PLACEMENT_NO_STAGE &&
 	       (slot->state >= DELIVERY_HELD || slot->state == DELIVERY_MODIFIED ||
 		slot->receipt.replaced || lacks_images(slot) || slot->has_failed ||
-		control_cannot_use_window(slot) || slot->receipt.notes.late_ms);
+		slot->is_incompatible || control_cannot_use_window(slot) ||
+		slot->receipt.notes.late_ms);
 }
 
 /* The worst states first, and then by name, so that two controllers write the same list. */

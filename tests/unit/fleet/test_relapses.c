@@ -213,6 +213,25 @@ static void skipping_does_not_excuse_a_canary_that_goes_silent_afterwards(void *
 	assert_string_equal(status("phase"), "Complete");
 }
 
+static void an_incompatible_canary_does_not_pass_by_going_away(void **state)
+{
+	(void)state;
+	put_stages(",'minReady':0", ",'onIncompatible':'Continue'");
+	hub_put(BERLIN "minions/a",
+		object_of("Node", SITE_UID, "",
+			  "'status':{'nodeInfo':{'kubeletVersion':'v1.30.0'}}"));
+	release("2");
+	assert_berlin("Blocked");
+	assert_string_equal(status("phase"), "NeedsSites");
+	put_stages("", ",'onIncompatible':'Continue'");
+	assert_true(approve_as(APPROVE_SKIP_AWAY));
+	put_canary(false);
+	hub_restart_controller();
+	leap(100);
+	assert_status("The site is disconnected. ");
+	assert_true(has_image(OSLO WEB, "1"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -241,6 +260,8 @@ int main(void)
 				       begin_web),
 		cmocka_unit_test_setup(
 			skipping_does_not_excuse_a_canary_that_goes_silent_afterwards, begin_web),
+		cmocka_unit_test_setup(an_incompatible_canary_does_not_pass_by_going_away,
+				       begin_web),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);
