@@ -224,6 +224,7 @@ static void an_incompatible_canary_does_not_pass_by_going_away(void **state)
 	assert_berlin("Blocked");
 	assert_string_equal(status("phase"), "NeedsSites");
 	put_stages("", ",'onIncompatible':'Continue'");
+	pass(SETTLE_S);
 	assert_true(approve_as(APPROVE_SKIP_AWAY));
 	put_canary(false);
 	hub_restart_controller();
