@@ -57,12 +57,19 @@ static void upgrade_and_wait(void)
 void miss_upgrade_and_fail(void)
 {
 	struct sim_site *site = &world.sites[world.site_count - 1];
+	struct placement_model model = world.model.placements[0];
 
+	model.rolls_back = true;
+	model.min_ready_percent = 50;
+	model.has_stages = false;
+	operator_write_placement(0, model);
 	world_trace("  %s misses an upgrade, and then fails", site->name);
+	world_pass_calmly(10);
 	site->is_cut = true;
+	helm_publish_undoable();
 	upgrade_and_wait();
 	site->is_cut = false;
-	site->pods_ready_ms = world.now_ms + DEADLINE_MS;
+	site->pods_ready_ms = world.now_ms + 2 * DEADLINE_MS;
 	site->do_pods_fail = true;
 	world_pass_calmly(20);
 	site->do_pods_fail = false;

@@ -72,6 +72,17 @@ void helm_publish(void)
 	charts[++newest] = chart;
 }
 
+void helm_publish_undoable(void)
+{
+	if (!helm_is_done())
+		return;
+	charts[newest + 1] = (struct chart){.image = charts[newest].image % GOOD_VALUES + 1,
+					    .database = charts[newest].database,
+					    .has_job[NOTIFICATION] = true,
+					    .waits = true};
+	newest++;
+}
+
 bool helm_is_done(void)
 {
 	return !world.has_helm || world.model.helm_version == newest;

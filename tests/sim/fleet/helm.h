@@ -12,6 +12,8 @@
 void helm_begin(void);
 /* Adds a version to the repository, unless Helm has yet to install another one. */
 void helm_publish(void);
+/* The same, for a version that can be rolled back until its post-upgrade hook runs. */
+void helm_publish_undoable(void);
 /* Publishes a correction if the last version is broken. */
 void helm_publish_correction(void);
 /* Lets Helm take its next step, if the previous one has finished. */

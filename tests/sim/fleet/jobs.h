@@ -5,7 +5,7 @@
 
 #include "sync/fleet/edit/stored.h"
 
-#define VERSIONS_MAX 128 /* of the chart; each step adds at most one */
+#define VERSIONS_MAX 256 /* of the chart; each step adds at most two */
 
 enum sim_job_kind {
 	MIGRATION,    /* a pre-upgrade hook */
