@@ -54,6 +54,14 @@ static void upgrade_and_wait(void)
 	world_pass_calmly(below(8));
 }
 
+static void finish_upgrade(void)
+{
+	world.is_loss_unnoticed = false;
+	for (int i = 0; i < 8 && !helm_is_done(); i++)
+		world_pass_calmly(4);
+	world_pass_calmly(6);
+}
+
 void miss_upgrade_and_fail(void)
 {
 	struct sim_site *site = &world.sites[world.site_count - 1];
@@ -64,10 +72,18 @@ void miss_upgrade_and_fail(void)
 	model.has_stages = false;
 	operator_write_placement(0, model);
 	world_trace("  %s misses an upgrade, and then fails", site->name);
-	world_pass_calmly(10);
+	EACH_SITE (each) {
+		struct site_model labels = world.model.sites[each->index];
+
+		each->is_cut = each->is_stalled = each->is_manager_down = false;
+		labels.is_shop = true;
+		labels.window.kind = ALWAYS;
+		operator_write_site(each, labels);
+	}
+	finish_upgrade();
 	site->is_cut = true;
 	helm_publish_undoable();
-	upgrade_and_wait();
+	finish_upgrade();
 	site->is_cut = false;
 	site->pods_ready_ms = world.now_ms + 2 * DEADLINE_MS;
 	site->do_pods_fail = true;

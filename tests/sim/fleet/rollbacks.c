@@ -174,6 +174,20 @@ static bool is_reachable(const struct sim_site *site)
 	       !world.controllers[0].is_lagging;
 }
 
+/* Workloads beside which a migration once ran may be older than the data, in any chart version. */
+static bool may_be_obsolete(const struct course *course, const struct known_revision *good)
+{
+	for (int i = 0; i < course->length; i++) {
+		const struct known_revision *earlier = course->path[i];
+
+		if (earlier->jobs[MIGRATION].version > chart_version(earlier) &&
+		    object_has_same_fields(&earlier->objects[WEB], &good->objects[WEB]) &&
+		    object_has_same_fields(&earlier->objects[DATABASE], &good->objects[DATABASE]))
+			return true;
+	}
+	return false;
+}
+
 static bool must_roll_back(const struct sim_site *site, int placement)
 {
 	const struct course *course = &courses[site->index][placement];
@@ -188,7 +202,8 @@ static bool must_roll_back(const struct sim_site *site, int placement)
 	return (image == IMAGE_FAILS || image == IMAGE_HANGS) && good_image &&
 	       good_image != image &&
 	       !course->path[course->length - 1]->was_ready_at[site->index] &&
-	       !has_migrated_since(course, course->proven - 1) && is_reachable(site);
+	       !has_migrated_since(course, course->proven - 1) &&
+	       !may_be_obsolete(course, course->path[course->proven - 1]) && is_reachable(site);
 }
 
 void rollbacks_check_progress(void)
