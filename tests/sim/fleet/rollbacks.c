@@ -118,7 +118,7 @@ void rollbacks_check_beginning(const struct delivery *delivery)
 		return;
 	failed = course->goal ? course->goal : delivery->base;
 	world.result->paths[PATH_REPLAY_UNDONE] +=
-		delivery->is_rollback && failed != delivery->base;
+		delivery->is_rollback && delivery->before.notes.finishing;
 	course->rejected = delivery->is_rollback ? failed : NULL;
 	course->rejected_releases = failed->releases;
 	course->goal = revision_named(delivery->goal.name);

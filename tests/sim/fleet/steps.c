@@ -350,7 +350,7 @@ static const struct {
 	{recover, 2, true, ALL_RUNS},
 	{lose_one_release, 1, true, WITH_HELM},
 	{lose_upgrades, 3, true, WITH_HELM},
-	{miss_upgrade_and_fail, 4, true, UNATTENDED_HELM},
+	{miss_upgrade_and_fail, 2, true, UNATTENDED_HELM},
 	{upgrade_at_dawn, 2, true, UNATTENDED_HELM},
 	{upgrade_chart, 12, false, WITH_HELM},
 	{wait_calmly, 3, false, WITH_HELM},
