@@ -413,7 +413,8 @@ static const char *refuse_request(const struct site_slot *slot, enum receipt_req
 	if (slot->recovery.can_rebase)
 		return "the site is being recovered. Try again when it has answered";
 	if (slot->recovery.is_ahead)
-		return "the site has a release that the hub does not know, so a reset could "
+		return "the site has a release or values that the hub does not know, so a reset "
+		       "could "
 		       "downgrade it. Run kedge fleet recover";
 	if (!slot->receipt.generation)
 		return "the site has no readable receipt of this Placement";

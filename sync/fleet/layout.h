@@ -12,6 +12,7 @@
 #define FLEET_REPLACED FLEET_KEYS "replaced/"	/* PLACEMENT/SITE/HASH/OBJECT-KEY */
 #define FLEET_REMOVALS FLEET_KEYS "removals/" /* PLACEMENT */
 #define FLEET_INSTALLED FLEET_KEYS "installed/" /* PLACEMENT/SITE */
+#define FLEET_VALUES FLEET_KEYS "values/" /* PLACEMENT/SITE */
 #define FLEET_RULES FLEET_KEYS "rules" /* the rule file of `kedge fleet serve` */
 #define FLEET_VERSION FLEET_KEYS "version" /* that the fleet apiserver runs as, such as "1.37" */
 #define FLEET_TWINS "/sites/"			/* SITE/registry/OBJECT-KEY */

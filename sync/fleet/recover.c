@@ -2,6 +2,7 @@
 #include "sync/fleet/recover.h"
 
 #include "sync/fleet/control/control_hooks.h"
+#include "sync/fleet/control/control_lost_values.h"
 #include "sync/fleet/control/control_rebase.h"
 #include "sync/fleet/objects/object_kind.h"
 
@@ -15,13 +16,19 @@ struct recovery {
 	bool changes_objects;
 };
 
+static bool has_lost_release(const struct site_slot *slot)
+{
+	return slot->recovery.is_ahead &&
+	       lineage_is_ahead(&slot->placement->rollout.lineage, &slot->receipt);
+}
+
 /* The operator has not seen the hooks that are due at a late site with an earlier release. */
 static int64_t earliest_lost_release(const struct tracked_placement *placement, int64_t limit)
 {
 	for (size_t i = 0; i < placement->slot_count; i++) {
 		const struct site_slot *slot = placement->slots[i];
 
-		if (slot->recovery.is_ahead && lineage_reach_of(&slot->receipt) < limit)
+		if (has_lost_release(slot) && lineage_reach_of(&slot->receipt) < limit)
 			limit = lineage_reach_of(&slot->receipt);
 	}
 	return limit;
@@ -126,9 +133,19 @@ static void preview_site(struct recovery *recovery, struct tracked_site *site)
 	if (slot) {
 		struct rebase rebase = control_begin_rebase(
 			&work, slot, control_receipt_in(&view, recovery->placement->name).value);
+		bool needs_rebase = has_lost_release(slot) ||
+				    control_lacks_revision(recovery->controller, slot);
+		json_t *changes = NULL;
 
-		if (control_find_rebase(recovery->controller, slot, &recovery->decision, &rebase))
-			add_to_group(recovery->groups, site->name, list_changes(recovery, &rebase));
+		if (needs_rebase &&
+		    control_find_rebase(recovery->controller, slot, &recovery->decision, &rebase))
+			changes = list_changes(recovery, &rebase);
+		if (slot->has_lost_values) {
+			changes = changes ? changes : json_array();
+			add_change(changes, "update", BYTES_LITERAL("configmaps/*/site"));
+		}
+		if (changes)
+			add_to_group(recovery->groups, site->name, changes);
 	}
 	workspace_fini(&work);
 }
@@ -185,7 +202,7 @@ static bool redate(struct fleet_controller *controller, struct tracked_placement
 
 	workspace_init(&work);
 	slot = read_slot(controller, &work, placement, &view);
-	if (slot && slot->recovery.is_ahead) {
+	if (slot && has_lost_release(slot)) {
 		struct site_delivery delivery = control_delivery(controller, slot, &view);
 		struct receipt *receipt = &delivery.receipt;
 
@@ -206,6 +223,13 @@ static bool decide(struct fleet_controller *controller, struct tracked_placement
 	struct workspace work;
 	bool is_done;
 
+	for (size_t i = 0; i < placement->slot_count; i++) {
+		const struct site_slot *slot = placement->slots[i];
+
+		if (slot->receipt.values_ms > controller->now_ms &&
+		    !control_accept_values(controller, slot))
+			return false;
+	}
 	rollout.lineage.decision = decision_for(placement, controller->now_ms, flags);
 	workspace_init(&work);
 	is_done = control_save_rollout(controller, placement, &rollout,

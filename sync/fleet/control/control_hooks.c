@@ -456,10 +456,11 @@ bool control_plan_hooks(struct fleet_controller *controller, struct tracked_plac
 	       control_require_revision(controller, placement, delivery->target, &plan->txn);
 }
 
-bool control_clean_installed(struct fleet_controller *controller, struct workspace *work,
-			     const struct tracked_placement *placement)
+bool control_clean_site_keys(struct fleet_controller *controller, struct workspace *work,
+			     const struct tracked_placement *placement, const char *prefix)
 {
-	struct range_op range = control_prefix(work, installed_key(work, placement->name, ""));
+	struct range_op range =
+		control_prefix(work, workspace_format(work, "%s%s/", prefix, placement->name));
 	bool is_over = !placement->spec_revision && !placement->slot_count;
 	struct txn_draft draft = {.work = work};
 	const struct range_result *keys;

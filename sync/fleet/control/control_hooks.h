@@ -27,7 +27,7 @@ bool control_plan_hooks(struct fleet_controller *controller, struct tracked_plac
 			const struct site_delivery *delivery, struct site_plan *plan);
 
 /* Deletes what the hub remembers of sites that are gone.  Returns whether nothing remains. */
-bool control_clean_installed(struct fleet_controller *controller, struct workspace *work,
-			     const struct tracked_placement *placement);
+bool control_clean_site_keys(struct fleet_controller *controller, struct workspace *work,
+			     const struct tracked_placement *placement, const char *prefix);
 
 #endif

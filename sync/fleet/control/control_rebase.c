@@ -160,7 +160,8 @@ bool control_find_rebase(struct fleet_controller *controller, const struct site_
 	struct kept_releases kept = kept_releases_of(&slot->placement->rollout);
 	struct rollout_target decided = {decision->revision, decision->sequence};
 	int64_t reach = lineage_reach_of(&slot->receipt);
-	bool is_ahead = slot->recovery.is_ahead, is_found = false;
+	bool is_ahead = lineage_is_ahead(&slot->placement->rollout.lineage, &slot->receipt);
+	bool is_found = false;
 
 	rebase->former = find_former(controller, slot, &kept, rebase->shared);
 	/* An earlier release with the same content is no sign that anybody has seen the loss. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/control/control_recovery.h"
 
+#include "sync/fleet/control/control_lost_values.h"
 #include "sync/fleet/control/control_rebase.h"
 
 #define SIGNS_NEEDED 2 /* sequences or trails; one damaged number must not stop the others */
@@ -14,8 +15,8 @@ bool control_lacks_revision(struct fleet_controller *controller, const struct si
 	       !control_revision(controller, slot->placement, slot->receipt.applying);
 }
 
-void control_examine_recovery(struct fleet_controller *controller, struct site_slot *slot,
-			      struct bytes stored_receipt)
+static void examine_release(struct fleet_controller *controller, struct site_slot *slot,
+			    struct bytes stored_receipt)
 {
 	const struct rollout *rollout = &slot->placement->rollout;
 	const struct recovery_decision *decision = &rollout->lineage.decision;
@@ -23,8 +24,6 @@ void control_examine_recovery(struct fleet_controller *controller, struct site_s
 	struct workspace work;
 	struct rebase rebase;
 
-	if (slot->stage == PLACEMENT_NO_STAGE)
-		return;
 	recovery->is_ahead = lineage_is_ahead(&rollout->lineage, &slot->receipt);
 	/* An intermediate revision can be lost without its release. */
 	if (!recovery->is_ahead && (slot->receipt.delivered_ms >= decision->time_ms ||
@@ -44,6 +43,20 @@ void control_examine_recovery(struct fleet_controller *controller, struct site_s
 			"The site has a release that the hub does not know, and keeps it. " WAY_ON);
 	}
 	workspace_fini(&work);
+}
+
+void control_examine_recovery(struct fleet_controller *controller, struct site_slot *slot,
+			      struct bytes stored_receipt)
+{
+	if (slot->stage == PLACEMENT_NO_STAGE)
+		return;
+	examine_release(controller, slot, stored_receipt);
+	control_examine_values(controller, slot);
+	if (!slot->has_lost_values || control_needs_recovery(slot))
+		return;
+	slot->recovery.is_ahead = true;
+	control_block(slot, "The site has newer values than the annotations of its Site, and keeps "
+			    "them. " WAY_ON);
 }
 
 bool control_needs_recovery(const struct site_slot *slot)
@@ -118,7 +131,8 @@ bool control_awaits_recovery(const struct tracked_placement *placement,
 			    "Stage %s has too few ready sites, unless you run kedge fleet approve "
 			    "%s --skip-away. ",
 			    placement->spec.stages[placement->verdict.stage].name, placement->name);
-	message_set(ret_message, "%lld %s a release that the hub does not know. %s" WAY_ON, ahead,
+	message_set(ret_message,
+		    "%lld %s a release or values that the hub does not know. %s" WAY_ON, ahead,
 		    ahead == 1 ? "site has" : "sites have", stage);
 	return true;
 }

@@ -12,7 +12,7 @@ struct site_slot;
 struct tracked_placement;
 
 struct slot_recovery {
-	bool is_ahead;	   /* Its receipt names a release that the hub has lost. */
+	bool is_ahead;	   /* Its receipt names a release or values that the hub has lost. */
 	bool can_rebase;   /* It is not blocked, and the next write is that of control_rebase.h. */
 	bool has_moved_on; /* Its trail confirms that it has a later content than the hub. */
 	bool has_proven;   /* It is blocked, but has been through the current release. */

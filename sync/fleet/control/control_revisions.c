@@ -323,6 +323,7 @@ void control_clean_revisions(struct fleet_controller *controller,
 	const struct range_result *keys;
 	struct workspace work;
 	struct range_op range;
+	bool is_clean;
 	struct txn_draft draft = {.work = &work};
 
 	if (!control_is_due(controller, placement->next_cleanup_ms))
@@ -338,8 +339,10 @@ void control_clean_revisions(struct fleet_controller *controller,
 	for (size_t i = 0; keys && i < keys->kv_count;)
 		i += delete_if_unused(controller, &work, placement, keys->kvs + i,
 				      keys->kv_count - i);
-	if (control_clean_installed(controller, &work, placement) && keys && !keys->kv_count &&
-	    !placement->spec_revision && !placement->slot_count) {
+	is_clean = control_clean_site_keys(controller, &work, placement, FLEET_INSTALLED);
+	is_clean &= control_clean_site_keys(controller, &work, placement, FLEET_VALUES);
+	if (is_clean && keys && !keys->kv_count && !placement->spec_revision &&
+	    !placement->slot_count) {
 		control_fence(&draft, placement);
 		txn_draft_delete(&draft, control_rollout_key(&work, placement));
 		txn_draft_delete(&draft,

@@ -98,7 +98,7 @@ static bool is_guarded(const struct etcd_txn *txn, struct bytes key)
 		if (bytes_equal(txn->conditions[i].key, key))
 			return true;
 	if (key_starts_with(key, FLEET_REVISIONS) || key_starts_with(key, FLEET_INSTALLED) ||
-	    key_starts_with(key, FLEET_REMOVALS))
+	    key_starts_with(key, FLEET_REMOVALS) || key_starts_with(key, FLEET_VALUES))
 		return txn->condition_count > 0;
 	return key_starts_with(key, FLEET_REPLACED); /* A saved copy is named by its content. */
 }

@@ -447,6 +447,19 @@ static struct bytes extend_trail(struct workspace *work, const struct site_deliv
 	return trail_write(work, &trail, delivery->stored_receipt.value, receipt);
 }
 
+static void date_values(const struct site_delivery *delivery, struct site_plan *plan)
+{
+	const struct receipt *old = &delivery->receipt;
+	struct workspace *work = plan->txn.work;
+
+	if (!strcmp(old->values, plan->receipt.values) ||
+	    (!old->values[0] && !delivery->values.has_own))
+		return;
+	plan->receipt.values_ms = delivery->now_ms;
+	txn_draft_put(&plan->txn, site_values_key(work, delivery->placement, delivery->site),
+		      workspace_format(work, "%lld", (long long)delivery->now_ms));
+}
+
 void site_plan_make(struct workspace *work, const struct site_delivery *delivery,
 		    struct site_plan *ret_plan)
 {
@@ -467,6 +480,7 @@ void site_plan_make(struct workspace *work, const struct site_delivery *delivery
 	from = add_changes(delivery, from, ret_plan);
 	if (ret_plan->kind != PLAN_WRITE)
 		return;
+	date_values(delivery, ret_plan);
 	record_progress(delivery, from, receipt);
 	/* Invariant 4: the receipt names the revision only together with its last change. */
 	fleet_assert(!receipt->applying[0] == (from >= delivery->changes.count));

@@ -41,12 +41,18 @@ struct site_values site_values_of(struct workspace *work, const char *site, json
 				(const char *)key.data,
 				bytes_of(json_string_value(text), json_string_length(text))};
 	}
+	values.has_own = count > 1;
 	qsort(list, count, sizeof(*list), by_name);
 	for (size_t i = 0; i < count; i++)
 		entries[i] = stored_map_entry(work, CONFIG_MAP_DATA, list[i].name, list[i].text);
 	values.data = workspace_join(work, entries, count);
 	revision_name(crc32c(0, values.data), values.hash);
 	return values;
+}
+
+struct bytes site_values_key(struct workspace *work, const char *placement, const char *site)
+{
+	return workspace_format(work, FLEET_VALUES "%s/%s", placement, site);
 }
 
 /* Whether the ConfigMap's data is still what the hash was computed from. */

@@ -10,10 +10,13 @@
 struct site_values {
 	struct bytes data; /* the ConfigMap's field `data`, in protobuf */
 	char hash[REVISION_NAME_BYTES];
+	bool has_own; /* values besides the name */
 };
 
 /* `annotations` is the Site's metadata.annotations, or NULL. */
 struct site_values site_values_of(struct workspace *work, const char *site, json_t *annotations);
+/* The key at which the hub keeps `values_ms` of the receipt. */
+struct bytes site_values_key(struct workspace *work, const char *placement, const char *site);
 /* The ConfigMap is written as a whole, and only if the values have changed or at a reset.  Of the
  * request, `before` and `after` are not used. */
 struct merge_outcome site_values_merge(struct workspace *work, const struct site_values *values,

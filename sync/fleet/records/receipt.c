@@ -51,6 +51,7 @@ static const struct {
 	{"kedge.dev/kept", offsetof(struct receipt, kept), true},
 	{"kedge.dev/replaced", offsetof(struct receipt, replaced), true},
 	{"kedge.dev/values", offsetof(struct receipt, values), false},
+	{"kedge.dev/values-ms", offsetof(struct receipt, values_ms), true},
 	{"kedge.dev/fields", offsetof(struct receipt, fields), true},
 	{"kedge.dev/offered-fields", offsetof(struct receipt, offered_fields), true},
 	{"kedge.dev/offered-round", offsetof(struct receipt, offered_round), true},

@@ -64,6 +64,7 @@ struct receipt {
 	int64_t kept;			  /* objects whose local value won in the last delivery */
 	int64_t replaced;		  /* objects whose local value was saved and replaced */
 	char values[REVISION_NAME_BYTES]; /* a hash of the ConfigMap `site` */
+	int64_t values_ms;		  /* when a delivery last changed it */
 	int64_t fields;			  /* a hash of the values in other objects; 0: none */
 	int64_t offered_fields, offered_round; /* see control_fields.h */
 	enum receipt_request request;

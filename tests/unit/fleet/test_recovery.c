@@ -300,6 +300,31 @@ static void a_new_receipt_does_not_displace_that_of_the_site(void **state)
 	assert_string_equal(field_of(hub_get(RECEIPT), "metadata.uid"), uid);
 }
 
+/* Returns the value that the site then has. */
+static const char *set_currency(const char *value)
+{
+	put_site("oslo", TEXT("'annotations':{'values.kedge.dev/CUR':'%s'}", value), "twin");
+	pass(SETTLE_S);
+	return field_of(hub_get(OSLO "configmaps/shop/site"), "data.CUR");
+}
+
+static void a_site_keeps_values_that_the_hub_has_lost(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	set_currency("LIRA");
+	back_up();
+	assert_string_equal(set_currency("EUR"), "EUR");
+	restore();
+	assert_string_equal(set_currency("LIRA"), "EUR");
+	assert_string_equal(status("phase"), "NeedsRecovery");
+	set_currency("EUR");
+	assert_string_equal(set_currency("NOK"), "NOK");
+	restore();
+	assert_contains(recover(RECOVER_DECIDES), "'key':'configmaps/*/site'");
+	assert_string_equal(set_currency("LIRA"), "LIRA");
+}
+
 static void a_restored_site_is_updated_again(void **state)
 {
 	(void)state;
@@ -356,6 +381,7 @@ int main(void)
 		cmocka_unit_test(a_lost_placement_is_installed_again_without_a_change),
 		cmocka_unit_test(a_site_keeps_the_addresses_of_a_service),
 		cmocka_unit_test(a_new_receipt_does_not_displace_that_of_the_site),
+		cmocka_unit_test(a_site_keeps_values_that_the_hub_has_lost),
 		cmocka_unit_test(a_restored_site_is_updated_again),
 		cmocka_unit_test(a_nonsense_receipt_stops_only_its_site),
 		cmocka_unit_test(a_trail_that_an_older_hub_did_not_extend_is_ignored),
