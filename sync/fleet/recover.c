@@ -6,6 +6,7 @@
 #include "sync/fleet/control/control_rebase.h"
 #include "sync/fleet/objects/object_kind.h"
 
+#define NOT_WRITTEN "the store did not accept the write. Try again"
 #define ATTEMPTS_MAX 5 /* against concurrent writes of the running controller */
 
 struct recovery {
@@ -159,8 +160,8 @@ static const char *find_obstacle(const struct recovery *recovery)
 		return "its objects have not been released yet";
 	/* Before its hook has passed, an upgrade consists of the old workloads. */
 	if (recovery->changes_objects && control_has_running_hook(recovery->controller, placement))
-		return "a Helm hook has not passed yet. Wait for Helm, or delete a hook that has "
-		       "failed";
+		return "a Helm hook has not passed yet. Wait for Helm. If it has ended, run helm "
+		       "rollback without hooks, and repeat the upgrade";
 	return "";
 }
 
@@ -230,6 +231,7 @@ static bool decide(struct fleet_controller *controller, struct tracked_placement
 		    !control_accept_values(controller, slot))
 			return false;
 	}
+	rollout.lineage.held = 0;
 	rollout.lineage.decision = decision_for(placement, controller->now_ms, flags);
 	workspace_init(&work);
 	is_done = control_save_rollout(controller, placement, &rollout,
@@ -263,11 +265,6 @@ static json_t *preview_all(struct fleet_controller *controller, const char *name
 			continue;
 		control_survey(controller, one);
 		report = preview(controller, one, flags);
-		if ((flags & RECOVER_DECIDES) && object_json_text(report, "obstacle")[0])
-			message_set(message,
-				    "%s is not ready, because %s. See kedge fleet status %s. To "
-				    "decide for another Placement only, give its name",
-				    one->name, object_json_text(report, "obstacle"), one->name);
 		controller->has_failed |= json_array_append_new(list, report) != 0;
 	}
 	if (!json_array_size(list) && !controller->has_failed)
@@ -281,25 +278,82 @@ static json_t *preview_all(struct fleet_controller *controller, const char *name
 	return NULL;
 }
 
+/* Sets the message if a Placement is not ready.  false: a write failed. */
+static bool decide_all(struct fleet_controller *controller, const json_t *list, unsigned flags,
+		       char *message)
+{
+	size_t decided = 0;
+	const json_t *refused = NULL;
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *report = json_array_get(list, i);
+		struct bytes name = bytes_of_string(object_json_text(report, "name"));
+
+		if (object_json_text(report, "obstacle")[0])
+			refused = report;
+		else if (decide(controller, control_find_placement(controller, name), flags))
+			decided++;
+		else
+			return false;
+	}
+	if (refused)
+		message_set(message,
+			    "%s is not ready, because %s. Then run this command again. It has "
+			    "decided for %zu of %zu Placements",
+			    object_json_text(refused, "name"),
+			    object_json_text(refused, "obstacle"), decided, json_array_size(list));
+	return true;
+}
+
 json_t *fleet_recover(struct fleet_controller *controller, const char *name, unsigned flags,
 		      char ret_message[FLEET_MESSAGE_BYTES])
 {
 	bool decides = flags & RECOVER_DECIDES;
 
 	ret_message[0] = 0;
-	for (int i = 0; i < ATTEMPTS_MAX; i++) {
+	for (int i = 0; i < ATTEMPTS_MAX && !ret_message[0]; i++) {
 		json_t *list = preview_all(controller, name, flags, ret_message);
-		bool is_done = true;
 
 		if (!list)
 			return NULL;
-		for (struct tracked_placement *one = controller->placements; one; one = one->next)
-			if (decides && is_meant(one, name))
-				is_done &= decide(controller, one, flags);
-		if (is_done)
+		if (!decides ||
+		    (decide_all(controller, list, flags, ret_message) && !ret_message[0]))
 			return json_pack("{sb so}", "decided", decides, "placements", list);
 		json_decref(list);
 	}
-	message_set(ret_message, "the store did not accept the write. Try again");
+	if (!ret_message[0])
+		message_set(ret_message, NOT_WRITTEN);
 	return NULL;
+}
+
+bool fleet_hold(struct fleet_controller *controller, const char *name,
+		char ret_message[FLEET_MESSAGE_BYTES])
+{
+	bool is_done = true, is_found = !name;
+	struct workspace work;
+
+	fleet_controller_reload(controller);
+	control_catch_up(controller);
+	workspace_init(&work);
+	for (struct tracked_placement *one = controller->placements; one; one = one->next) {
+		struct rollout rollout = one->rollout;
+
+		if (!is_meant(one, name))
+			continue;
+		is_found = true;
+		rollout.lineage.held = rollout.sequence;
+		is_done &= control_save_rollout(controller, one, &rollout,
+						&(struct txn_draft){.work = &work});
+	}
+	workspace_fini(&work);
+	is_done &= !controller->has_failed;
+	if (!is_done)
+		message_set(ret_message, NOT_WRITTEN);
+	else if (!is_found)
+		message_set(ret_message, "there is no such Placement with a release");
+	else
+		message_set(
+			ret_message,
+			"Only new releases are delivered until you run kedge fleet recover --yes");
+	return is_done && is_found;
 }

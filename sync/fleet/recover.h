@@ -13,9 +13,13 @@
 enum recover_flag { RECOVER_DECIDES = 1, RECOVER_SKIPS_HOOKS = 2 };
 
 /* Reports what a decision changes at the sites of one Placement, or of all if `name` is NULL.
- * docs/reference/placement.md has the fields.  If one Placement is not ready for the decision,
- * none is recorded. */
+ * docs/reference/placement.md has the fields.  If a Placement is not ready for the decision,
+ * the others are decided, and the result is NULL. */
 json_t *fleet_recover(struct fleet_controller *controller, const char *name, unsigned flags,
 		      char ret_message[FLEET_MESSAGE_BYTES]);
+/* Keeps the present and earlier releases from all sites until a decision.  On success, the message
+ * says so. */
+bool fleet_hold(struct fleet_controller *controller, const char *name,
+		char ret_message[FLEET_MESSAGE_BYTES]);
 
 #endif

@@ -45,14 +45,15 @@ restore_hub() {
 	if [ "${HUB:-}" = etcd ]; then
 		kedge_stop "$work/etcd"
 		rm -rf "$work/etcd/data"
-		"$ETCD_BIN/etcdutl" snapshot restore "$work/backup.db" --data-dir "$work/etcd/data" --name m0 \
-			--initial-cluster m0=http://localhost:2380 --bump-revision 1000000000 --mark-compacted || return
+		"$("$root/tests/kube/build-etcdutl.sh")" snapshot restore "$work/backup.db" --data-dir "$work/etcd/data" \
+			--name m0 --initial-cluster m0=http://localhost:2380 --bump-revision 1000000000 --mark-compacted || return
 	else
 		rm -rf "$work/hub/data"
 		"$kedge" snapshot restore "$work/backup.db" --data-dir "$work/hub/data" &&
 			tar -C "$work/hub/data" -xf "$work/hub-files.tar" || return
 	fi
 	fleet_hub_start
+	"$kedge" fleet recover --hold || return
 	fleet_serve_start
 }
 

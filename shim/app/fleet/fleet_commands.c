@@ -205,7 +205,7 @@ static int print_change(const struct fleet_session *session)
 		plain_line(stdout, "%s.", session->message);
 		return EXIT_OK;
 	}
-	report = json_pack("{ss ss* ss}", "name", session->call->argument, "site", session->site,
+	report = json_pack("{ss* ss* ss}", "name", session->call->argument, "site", session->site,
 			   "message", session->message);
 	status = report ? print_report(session, report)
 			: verb_cannot("out of memory", "print the result");
@@ -272,9 +272,20 @@ static int recover(struct fleet_session *session)
 	return status;
 }
 
+static int hold(struct fleet_session *session)
+{
+	if (!fleet_hold(session->controller, session->call->argument, session->message))
+		return fail(session, "hold");
+	return print_change(session);
+}
+
 int fleet_recover_run(const struct invocation *call)
 {
-	return run_for_sites(call, NULL, recover);
+	if (!invocation_has(call, "--hold"))
+		return run_for_sites(call, NULL, recover);
+	if (invocation_has(call, "--yes") || invocation_has(call, "--skip-hooks"))
+		return verb_usage_error(call, "--hold cannot be used with --yes or --skip-hooks");
+	return run_session(call, hold);
 }
 
 static int remove_objects(struct fleet_session *session)

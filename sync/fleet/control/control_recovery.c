@@ -73,8 +73,9 @@ static bool is_superseded(const struct tracked_placement *placement)
 bool control_recovery_withholds(const struct site_slot *slot, struct rollout_target target)
 {
 	const struct receipt *receipt = &slot->receipt;
+	int64_t held = slot->placement->rollout.lineage.held;
 
-	if (is_superseded(slot->placement))
+	if (is_superseded(slot->placement) || (held && target.sequence <= held))
 		return true;
 	/* The base lacks objects that the site has, so it is no target either. */
 	return receipt->recovering &&
@@ -122,6 +123,11 @@ bool control_awaits_recovery(const struct tracked_placement *placement,
 	for (size_t i = 0; i < placement->spec.stage_count; i++) {
 		ahead += placement->situation.counts[i].ahead;
 		ready += placement->situation.counts[i].ready;
+	}
+	if (placement->rollout.lineage.held &&
+	    placement->rollout.lineage.held == placement->rollout.sequence) {
+		message_set(ret_message, "Deliveries are on hold. " WAY_ON);
+		return true;
 	}
 	if (!ahead || (ready && !placement->sites_ahead) ||
 	    (!is_superseded(placement) && phase != STAGE_PASSED && phase != STAGE_NEEDS_SITES))

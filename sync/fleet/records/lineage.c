@@ -31,6 +31,7 @@ void lineage_read(const json_t *record, int64_t sequence, struct fleet_lineage *
 		ret_lineage->releases[0] = INT64_MAX;
 	else
 		read_releases(record, ret_lineage->releases);
+	ret_lineage->held = object_json_integer(record, "held");
 	decision->time_ms = object_json_integer(recovery, "timeMs");
 	decision->releases[0] = decision->sequence = object_json_integer(recovery, "sequence");
 	decision->skips_from = object_json_integer(recovery, "skipHooksFrom");
@@ -55,7 +56,8 @@ bool lineage_write(const struct fleet_lineage *lineage, json_t *record)
 	const struct recovery_decision *decision = &lineage->decision;
 	json_t *recovery;
 
-	if (!write_releases(lineage->releases, record))
+	if (!write_releases(lineage->releases, record) ||
+	    (lineage->held && json_object_set_new(record, "held", json_integer(lineage->held))))
 		return false;
 	if (!decision->time_ms)
 		return true;

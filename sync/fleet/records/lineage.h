@@ -21,6 +21,7 @@ struct recovery_decision {
 
 struct fleet_lineage {
 	int64_t releases[LINEAGE_MAX]; /* their sequences, the newest first; 0 follows the last */
+	int64_t held; /* No site gets a release up to this one before the next decision. */
 	struct recovery_decision decision;
 };
 

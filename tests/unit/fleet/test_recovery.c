@@ -325,6 +325,32 @@ static void a_site_keeps_values_that_the_hub_has_lost(void **state)
 	assert_string_equal(set_currency("LIRA"), "LIRA");
 }
 
+static void a_hold_stops_the_rollout_of_the_backup(void **state)
+{
+	struct fleet_controller *command = hub_new_controller("");
+	char message[FLEET_MESSAGE_BYTES];
+
+	(void)state;
+	begin_with_backup();
+	connect_berlin(false);
+	set_app(2);
+	assert_true(fleet_hold(command, NULL, message));
+	reconnect();
+	assert_string_equal(app_at(AT_BERLIN), "1");
+	assert_string_equal(status("phase"), "NeedsRecovery");
+	recover(RECOVER_DECIDES);
+	assert_ready(AT_BERLIN, "2", "");
+	assert_true(fleet_hold(command, NULL, message));
+	set_app(3);
+	assert_ready(AT_BERLIN, "3", "");
+	put_placement("team", "'siteSelector':{}");
+	hub_put(FLEET_OBJECTS "configmaps/team/a", config_map(FLEET_UID, "", "'v':'1'"));
+	pass(SETTLE_S);
+	put_app(4);
+	assert_contains(recover(RECOVER_DECIDES), "1 of 2 Placements");
+	fleet_controller_free(command);
+}
+
 static void a_restored_site_is_updated_again(void **state)
 {
 	(void)state;
@@ -382,6 +408,7 @@ int main(void)
 		cmocka_unit_test(a_site_keeps_the_addresses_of_a_service),
 		cmocka_unit_test(a_new_receipt_does_not_displace_that_of_the_site),
 		cmocka_unit_test(a_site_keeps_values_that_the_hub_has_lost),
+		cmocka_unit_test(a_hold_stops_the_rollout_of_the_backup),
 		cmocka_unit_test(a_restored_site_is_updated_again),
 		cmocka_unit_test(a_nonsense_receipt_stops_only_its_site),
 		cmocka_unit_test(a_trail_that_an_older_hub_did_not_extend_is_ignored),
