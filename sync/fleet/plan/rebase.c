@@ -48,9 +48,19 @@ const struct trail_step *rebase_last_hook(const struct rebase *rebase)
 
 bool rebase_repeats_last_hook(const struct rebase *rebase)
 {
-	const struct trail_step *last = rebase_last_hook(rebase);
-	bool repeats = !last;
+	const struct trail *trail = &rebase->trail;
+	const struct trail_step *last = NULL;
+	bool repeats;
 
+	/* The site may have returned to the content after a later one. */
+	for (size_t i = 0; i < trail->count; i++) {
+		const struct trail_step *content = trail_content(trail, i);
+
+		if (is_lost_hook(rebase, &trail->steps[i]) && content &&
+		    content->hash == rebase->onto->content)
+			last = &trail->steps[i];
+	}
+	repeats = !last;
 	for (size_t i = 0; !repeats && i < rebase->run_count; i++)
 		repeats = rebase->runs[i].hook->facts.content == last->hash &&
 			  rebase->runs[i].revision->content == rebase->onto->content;

@@ -37,7 +37,7 @@ struct rebase {
 
 /* Whether the site's last delivery had the objects of the revision, apart from hooks. */
 bool rebase_has_content(const struct rebase *rebase, const struct fleet_revision *revision);
-/* Whether the runs include the hook that the site has started since it got that content. */
+/* Whether the runs include the last hook that the site has started with that content. */
 bool rebase_repeats_last_hook(const struct rebase *rebase);
 /* The hook with which the trail ends, if a lost release has started it; or NULL. */
 const struct trail_step *rebase_last_hook(const struct rebase *rebase);

@@ -154,6 +154,18 @@ static void a_rejected_release_stays_rejected(void **state)
 	assert_string_equal(app_at(AT_BERLIN), "1");
 }
 
+static void a_site_that_went_back_to_a_version_keeps_its_hooks(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	upgrade(3);
+	set_app(4);
+	set_app(3);
+	restore();
+	upgrade(3);
+	assert_ready(AT_BERLIN, "3", "");
+}
+
 static void a_claim_that_has_grown_is_a_change(void **state)
 {
 	(void)state;
@@ -186,6 +198,7 @@ int main(void)
 		cmocka_unit_test(a_decision_outlasts_the_list_of_releases),
 		cmocka_unit_test(a_late_site_with_an_earlier_release_skips_no_hook),
 		cmocka_unit_test(a_rejected_release_stays_rejected),
+		cmocka_unit_test(a_site_that_went_back_to_a_version_keeps_its_hooks),
 		cmocka_unit_test(a_claim_that_has_grown_is_a_change),
 		cmocka_unit_test(a_site_that_joins_during_an_upgrade_runs_its_migration),
 	};
