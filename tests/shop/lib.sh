@@ -61,6 +61,12 @@ start_hub() {
 	machine hub 198.51.100.2 && install_kube hub &&
 		echo 'sync-listen: 0.0.0.0:2390' | append hub /etc/kedge/kedge.yaml && on hub systemctl restart kedge
 }
+# A fleet API server that starts before the first site cannot detect the version of k3s, and would block an older site.
+start_fleet() {
+	machine hub 198.51.100.2 && install_kube hub || return
+	"$work/k3s/k3s" --version | sed -nE 's/^k3s version v(1\.[0-9]+).*/FLEET_FLAGS=--emulated-version=\1/p' |
+		append hub /etc/kedge/fleet.env && on hub kedge setup hub --address $HUB_ADDRESS
+}
 site_token() { on hub kedge site "$@" --address $HUB_ADDRESS --output json | jq -ern input.token; } # add|replace SITE
 shows() { "${@:2}" | awk -v pattern="$1" '{ print } $0 ~ pattern { found = 1 } END { exit !found }'; } # PATTERN COMMAND...
 hub_in_sync() { shows '^ *hub +in sync' on "$1" kedge status; }

@@ -9,7 +9,6 @@
 . "$here/till.sh"
 DHCP=1 FIREWALL=1 PULL=1
 
-start_fleet() { machine hub 198.51.100.2 && install_kube hub && on hub kedge setup hub --address "$HUB_ADDRESS"; }
 deliver() {
 	create_till fleet && fleet label site berlin type=shop && fleet create -f - <<-EOT
 		apiVersion: kedge.dev/v1alpha1
