@@ -50,6 +50,8 @@ void recovery_check_delivery(const struct delivery *delivery)
 	const struct sim_site *site = delivery->site;
 	struct receipt actual = end_receipt(&site->edge, delivery->placement);
 
+	if (delivery->after.values_ms != delivery->before.values_ms)
+		world.model.values_ms[site->index][delivery->placement] = delivery->after.values_ms;
 	if (!delivery->name[0])
 		return; /* The operator has asked for the removal. */
 	if (is_lost(delivery->placement, &delivery->before))

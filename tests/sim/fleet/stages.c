@@ -64,6 +64,13 @@ static bool may_be_absent(const struct sim_site *site, const struct receipt *rec
 	       receipt->observed < receipt->generation;
 }
 
+static bool has_lost_values(const struct sim_site *site, int placement,
+			    const struct receipt *receipt)
+{
+	return receipt->values_ms > world.model.values_ms[site->index][placement] &&
+	       receipt->values_ms > world.model.decided_ms[placement];
+}
+
 struct stage_truth count_stage(const struct sim_controller *controller, int placement, int stage,
 			       const char *revision)
 {
@@ -76,7 +83,7 @@ struct stage_truth count_stage(const struct sim_controller *controller, int plac
 		if (stage_of(site, placement) != stage)
 			continue;
 		truth.selected++;
-		if (is_lost(placement, receipt)) {
+		if (is_lost(placement, receipt) || has_lost_values(site, placement, receipt)) {
 			truth.ahead++;
 			continue;
 		}

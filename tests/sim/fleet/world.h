@@ -177,7 +177,8 @@ struct hub_model {
 	struct site_model sites[SITES_MAX];
 	char approved_removals[PLACEMENTS][REVISION_NAME_BYTES];
 	bool is_stage_approved[PLACEMENTS];
-	int64_t decided_ms[PLACEMENTS]; /* by `kedge fleet recover` */
+	int64_t decided_ms[PLACEMENTS];		  /* by `kedge fleet recover` */
+	int64_t values_ms[SITES_MAX][PLACEMENTS]; /* of the last delivery that changed values */
 	int64_t released_ms[PLACEMENTS];
 	int release[PLACEMENTS];	   /* the number of the current one */
 	int passed_release[PLACEMENTS][3]; /* by stage_slot() */
