@@ -13,9 +13,13 @@
 #include "sync/fleet/mistakes.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #define BATCH_BYTES_MAX (16 * 1024 * 1024) /* of memory for the plans of one batch */
 #define WAIT_MS 2000			   /* for a site that is deleting an object */
+
+#define TRANSFERS_MAX 256 /* deliveries of one Placement that are on their way */
+#define TRANSFER_MS 60000 /* After this time, a site with a slow link no longer takes a place. */
 
 enum slot_action { ACTION_NONE, ACTION_ASK, ACTION_WRITE, ACTION_RECORD };
 
@@ -195,11 +199,29 @@ static bool has_room(const struct fleet_controller *controller, struct stage_roo
 	       (slot->receipt.applying[0] || take_room(room->writes, slot));
 }
 
+/* The controller writes faster than a hub sends.  With thousands of deliveries in its queues, the
+ * hub would be late with all of them, and they would miss their deadlines. */
+static bool is_hub_busy(const struct fleet_controller *controller,
+			const struct tracked_placement *placement)
+{
+	size_t transfers = 0;
+
+	for (size_t i = 0; i < placement->slot_count; i++) {
+		const struct receipt *receipt = &placement->slots[i]->receipt;
+
+		transfers += receipt->observed < receipt->delivered_generation &&
+			     llabs(controller->now_ms - receipt->delivered_ms) < TRANSFER_MS;
+	}
+	return transfers >= TRANSFERS_MAX;
+}
+
 static struct stage_room find_room(const struct fleet_controller *controller,
 				   const struct tracked_placement *placement)
 {
 	struct stage_room room = {0};
 
+	if (is_hub_busy(controller, placement))
+		return room;
 	for (size_t i = 0; i < placement->spec.stage_count; i++) {
 		int64_t limit = placement->spec.stages[i].max_concurrent;
 

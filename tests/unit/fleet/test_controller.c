@@ -518,6 +518,25 @@ static void a_release_follows_a_record_with_the_largest_sequence(void **state)
 	assert_string_equal(setting_at(BERLIN), "2");
 }
 
+static void deliveries_wait_while_many_are_on_their_way(void **state)
+{
+	(void)state;
+	begin();
+	hub_put(FLEET_OBJECTS "configmaps/shop/b", NO_OBJECT);
+	hub_put(FLEET_OBJECTS "configmaps/shop/c", NO_OBJECT);
+	for (int i = 0; i < 300; i++)
+		put_site(TEXT("s%d", i), "", "twin");
+	for (int i = 0;
+	     i < SETTLE_S && !hub_get(FLEET_TWINS "s299/registry/" RECEIPT_KEYS "shop").size; i++)
+		hub_run(1);
+	hub_run(1);
+	hub.disconnected = FLEET_TWINS;
+	hub_run(2);
+	assert_in_range(strtol(status("sites.progressing"), NULL, 10), 256, 299);
+	hub.disconnected = NULL;
+	assert_string_equal(settle(), "Complete");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -554,6 +573,7 @@ int main(void)
 		cmocka_unit_test(a_namespace_that_the_rule_file_excludes_is_refused),
 		cmocka_unit_test(an_answer_with_a_key_outside_its_range_fails_the_step),
 		cmocka_unit_test(a_release_follows_a_record_with_the_largest_sequence),
+		cmocka_unit_test(deliveries_wait_while_many_are_on_their_way),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);
