@@ -8,26 +8,17 @@
 #include "sync/fleet/control/control_jobs.h"
 #include "sync/fleet/control/control_rebase.h"
 #include "sync/fleet/control/control_rollback.h"
+#include "sync/fleet/control/control_room.h"
 #include "sync/fleet/control/control_stability.h"
 #include "sync/fleet/control/control_window.h"
 #include "sync/fleet/mistakes.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 #define BATCH_BYTES_MAX (16 * 1024 * 1024) /* of memory for the plans of one batch */
 #define WAIT_MS 2000			   /* for a site that is deleting an object */
 
-#define TRANSFERS_MAX 256 /* deliveries of one Placement that are on their way */
-#define TRANSFER_MS 60000 /* After this time, a site with a slow link no longer takes a place. */
-
 enum slot_action { ACTION_NONE, ACTION_ASK, ACTION_WRITE, ACTION_RECORD };
-
-/* How many more sites of each stage may be asked, and may begin a delivery. */
-struct stage_room {
-	int64_t asks[PLACEMENT_STAGES_MAX];
-	int64_t writes[PLACEMENT_STAGES_MAX];
-};
 
 struct delivery_batch {
 	struct fleet_controller *controller;
@@ -197,50 +188,6 @@ static bool has_room(const struct fleet_controller *controller, struct stage_roo
 		       take_room(room->asks, slot);
 	return action == ACTION_WRITE &&
 	       (slot->receipt.applying[0] || take_room(room->writes, slot));
-}
-
-/* The controller writes faster than a hub sends.  With thousands of deliveries in its queues, the
- * hub would be late with all of them, and they would miss their deadlines. */
-static bool is_hub_busy(const struct fleet_controller *controller,
-			const struct tracked_placement *placement)
-{
-	size_t transfers = 0;
-
-	for (size_t i = 0; i < placement->slot_count; i++) {
-		const struct receipt *receipt = &placement->slots[i]->receipt;
-
-		transfers += receipt->observed < receipt->delivered_generation &&
-			     llabs(controller->now_ms - receipt->delivered_ms) < TRANSFER_MS;
-	}
-	return transfers >= TRANSFERS_MAX;
-}
-
-static struct stage_room find_room(const struct fleet_controller *controller,
-				   const struct tracked_placement *placement)
-{
-	struct stage_room room = {0};
-
-	if (is_hub_busy(controller, placement))
-		return room;
-	for (size_t i = 0; i < placement->spec.stage_count; i++) {
-		int64_t limit = placement->spec.stages[i].max_concurrent;
-
-		room.writes[i] = (limit ? limit : INT64_MAX) -
-				 placement->situation.counts[i].states[DELIVERY_PROGRESSING];
-		room.asks[i] = room.writes[i];
-	}
-	for (size_t i = 0; i < placement->slot_count; i++) {
-		const struct site_slot *slot = placement->slots[i];
-
-		if (slot->stage != PLACEMENT_NO_STAGE && slot->state == DELIVERY_WAITING &&
-		    receipt_is_asked(&slot->receipt) &&
-		    receipt_is_fresh(&slot->receipt, controller->now_ms))
-			room.asks[slot->stage]--;
-		/* Its rebase may show that the site is in the middle of this release. */
-		if (slot->recovery.can_rebase && slot->state == DELIVERY_WAITING)
-			room.writes[slot->stage]--;
-	}
-	return room;
 }
 
 /* Sites that have answered go first, so that their answers do not become old. */
@@ -495,7 +442,7 @@ bool control_deliver(struct fleet_controller *controller, struct tracked_placeme
 {
 	struct delivery_batch batch = {.controller = controller,
 				       .placement = placement,
-				       .room = find_room(controller, placement)};
+				       .room = control_find_room(controller, placement)};
 	struct workspace work;
 	size_t bytes = 0;
 

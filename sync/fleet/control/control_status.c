@@ -46,10 +46,11 @@ static void describe_shortage(const struct tracked_placement *placement, char *m
 	char advice[FLEET_MESSAGE_BYTES] = "";
 
 	if (counts->skippable + counts->ready_disconnected > counts->skipped)
-		message_set(advice,
-			    ". To go on without the sites that are away, run: kedge fleet approve "
-			    "%s --skip-away",
-			    placement->name);
+		message_set(
+			advice,
+			". To continue without the sites that are away, run: kedge fleet approve "
+			"%s --skip-away",
+			placement->name);
 	if (ready >= needed)
 		message_set(message,
 			    "Stage %s has soaked, but %lld of its %lld ready sites are "
