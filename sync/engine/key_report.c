@@ -22,6 +22,11 @@ struct space_reader *engine_own_reader(struct engine *engine)
 	return &engine->reader;
 }
 
+int64_t engine_last_write(const struct engine *engine)
+{
+	return atomic_load(&engine->stamper->newest);
+}
+
 int64_t engine_revision(const struct engine *engine)
 {
 	return store_settled(engine->store);

@@ -11,6 +11,7 @@
 #define RECEIPTS "/registry/" RECEIPT_KEYS
 #define RECEIPTS_END BYTES_LITERAL(RECEIPTS "\xff")
 #define PASS_BYTES_MAX (4 * 1024 * 1024) /* of values; a site can fill the namespace */
+#define SKIPS_MAX 30 /* The look may have found nothing because a read failed. */
 
 /* One look at all receipts. */
 struct check_pass {
@@ -18,6 +19,7 @@ struct check_pass {
 	struct engine *engine;
 	int64_t covered; /* the result applies to receipts that are unchanged since this revision */
 	bool has_held;
+	bool has_work; /* Some receipt needs a result. */
 	int64_t count; /* of keys in the namespace */
 	size_t bytes;
 };
@@ -50,6 +52,7 @@ static void check_receipt(struct check_pass *pass, struct workspace *work, struc
 	if (row.visible_revision > pass->covered || !receipt_read(work, row.kv.value, &receipt) ||
 	    !needs_result(&receipt, pass->has_held))
 		return;
+	pass->has_work = true;
 	/* A local write can override a change of the receipt that is waiting for approval. */
 	if (held_record_read(reader, key, &work->arena, &held) || held.why.size)
 		return;
@@ -121,12 +124,20 @@ void held_check_at_site(struct held_check *check, struct engine *engine,
 	struct check_pass pass = {check, engine, .covered = engine_revision(engine)};
 	struct peer_status status;
 
+	if (check->skips > 0 && engine_last_write(engine) <= check->idle_revision) {
+		check->skips--;
+		return;
+	}
+	check->skips = 0;
 	/* During a full resync, the changes that will be held are not all known yet. */
 	engine_peer_status(hub, &status);
-	if (status.ready && !status.is_comparing && !status.has_more && begin_pass(&pass) &&
-	    !engine_records(engine_own_reader(engine), RECORD_HELD, BYTES_LITERAL(""), note_held,
-			    &pass.has_held))
+	if (!status.ready || status.is_comparing || status.has_more || check->writes)
+		return;
+	if (begin_pass(&pass) && !engine_records(engine_own_reader(engine), RECORD_HELD,
+						 BYTES_LITERAL(""), note_held, &pass.has_held))
 		check_receipts(&pass);
+	check->idle_revision = pass.covered;
+	check->skips = pass.has_work || pass.has_held ? 0 : SKIPS_MAX;
 }
 
 /* Such a site reports a count that it made some time after its previous report.  The count thus

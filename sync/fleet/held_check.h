@@ -8,14 +8,16 @@
  *
  * This part of sync/fleet runs in `kedge serve`.
  * Ownership: the caller's, zeroed; it must outlive the engine.  Threads: the engine's.
- * Errors: none are reported.  The next call repeats what has failed. */
+ * Errors: none are reported.  A later call repeats what has failed. */
 #ifndef SYNC_FLEET_HELD_CHECK_H
 #define SYNC_FLEET_HELD_CHECK_H
 
 #include "sync/engine/engine.h"
 
 struct held_check {
-	size_t writes; /* that the engine has not finished */
+	size_t writes;	       /* that the engine has not finished */
+	int64_t idle_revision; /* at which a look found nothing to write */
+	int skips;	       /* how many more looks may be left out while nothing changes */
 };
 
 /* At a site, once a second, for the link to its hub. */
