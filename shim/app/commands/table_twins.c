@@ -214,13 +214,13 @@ const struct command twin_commands[] = {
 			   "command covers all Placements.",
 		.examples = "kedge fleet recover\n"
 			    "kedge fleet recover --yes",
-		.flags = FLAGS(
-			SWITCH("--hold", "Deliver no release of the backup until --yes. Use it "
-					 "before you start kedge fleet serve on a restored hub."),
-			SWITCH("--yes", "Deliver the present objects to these sites, and to "
-					"those that return later."),
-			SWITCH("--skip-hooks", "Do not run the Helm hooks that have been "
-					       "released since the backup at these sites.")),
+		.flags = FLAGS(SWITCH("--hold",
+				      "Deliver no release of the backup until --yes. Use it "
+				      "before you start kedge fleet serve on a restored hub."),
+			       SWITCH("--yes", "Deliver the present objects to these sites, and to "
+					       "those that return later."),
+			       SWITCH("--skip-hooks", "Do not run the Helm hooks that have been "
+						      "released since the backup at these sites.")),
 		.traits = CONNECTS_TO_HUB | REPORTS,
 		.run = fleet_recover_run,
 	},
