@@ -47,7 +47,8 @@ $(OUT)/shim/metrics/version.o: $(GEN)/build_id.h
 
 # Text files that are embedded in the program.
 TEXTS := $(GEN)/sync/object/fields.inc $(GEN)/sync/kube/site.inc $(GEN)/sync/fleet/records/placement.inc
-TEXTS += $(GEN)/sync/query/health_rules.inc
+TEXTS += $(GEN)/sync/query/health_rules.inc $(GEN)/sync/kube/upgrade.inc
+$(GEN)/sync/kube/upgrade.inc: sync/kube/upgrade.json
 $(GEN)/sync/query/health_rules.inc: sync/query/health_rules.json
 $(GEN)/sync/fleet/records/placement.inc: sync/fleet/records/placement.json
 $(GEN)/sync/object/fields.inc: sync/object/fields.txt
@@ -57,6 +58,7 @@ $(TEXTS): | have-dependencies
 	@xxd -i < $< > $@
 $(OUT)/sync/query/health_rules.o: $(GEN)/sync/query/health_rules.inc
 $(OUT)/sync/object/fields.o: $(GEN)/sync/object/fields.inc
+$(OUT)/sync/kube/upgrade_definition.o: $(GEN)/sync/kube/upgrade.inc
 $(OUT)/sync/kube/site_definition.o: $(GEN)/sync/kube/site.inc
 $(OUT)/sync/fleet/records/placement_definition.o: $(GEN)/sync/fleet/records/placement.inc
 
