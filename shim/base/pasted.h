@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-#define PASTED_BYTES_MAX 8192 /* of a token, without its prefix */
+#define PASTED_BYTES_MAX 16384 /* of a token, without its prefix */
 
 /* Returns whether the letters, which have no padding, are a complete token.  The search ends at the
  * first true. */
