@@ -14,13 +14,7 @@ mkdir -p "$tree"
 git ls-files -z | tar --null -T - -c | tar -x -C "$tree"
 cp -r deploy/debian "$tree/debian"
 sed -i "s/@LIBRARIES@/$(deploy/deps.sh libraries | sed 's/,/, /g')/" "$tree/debian/control"
-# debhelper knows the directory for units: /lib/systemd/system on Debian 12, /usr/lib/systemd/system on Debian 13.
 cp deploy/systemd/kedge.{service,socket,sysusers,tmpfiles} "$tree/debian/"
-for unit in kedge-failed.target kedge-witness.service kedge-snapshot.service kedge-snapshot.timer \
-	kedge-check.service kedge-check.timer kedge-renew-k3s.{service,timer} \
-	kedge-fleet.service kedge-join.service kedge-twin@.service kedge-restart-controllers.{path,service}; do
-	cp "deploy/systemd/$unit" "$tree/debian/kedge.$unit"
-done
 cat >"$tree/debian/changelog" <<TEXT
 kedge ($version) unstable; urgency=medium
 
