@@ -8,7 +8,7 @@
 #   restart    restarts the services, and fails if a recorded server does not return
 #   verify     fails if the last upgrade has failed
 #   hand-over  starts the recorded servers for an older package that does not know the record
-#   stop       stops all units, before a removal
+#   remove     stops all units and abandons an unfinished upgrade, before a removal
 set -eu
 
 # The record outlives a failed upgrade and a reboot, so that the next attempt waits for the same servers.
@@ -145,7 +145,14 @@ stop() {
 	for section in '^\[\(Socket\|Timer\|Path\)\]' '^\[Unit\]'; do
 		units active,activating,reloading "$section" | xargs -r systemctl stop || true
 	done
-	forget
+}
+
+# The supervisor of an unfinished upgrade from the hub would install kedge again after the next boot.
+remove() {
+	if may_control_services stop; then stop; fi
+	cd "${DPKG_ROOT:-}/"
+	rm -rf etc/systemd/system/kedge-upgrade-*.service etc/systemd/system/*.wants/kedge-upgrade-*.service \
+		var/lib/kedge-upgrade/state.json ".${record%/*}"
 }
 
 case ${1:-} in
@@ -154,6 +161,6 @@ remember) if may_control_services restart; then remember; fi ;;
 restart) if may_control_services restart; then restart; fi ;;
 verify) [ ! -e $record ] || fail ;;
 hand-over) if may_control_services start; then hand_over; fi ;;
-stop) if may_control_services stop; then stop; fi ;;
-*) say "usage: $0 configure|remember|restart|verify|hand-over|stop" && exit 2 ;;
+remove) remove ;;
+*) say "usage: $0 configure|remember|restart|verify|hand-over|remove" && exit 2 ;;
 esac
