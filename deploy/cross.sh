@@ -36,6 +36,7 @@ make_for() {
 	local flags=()
 	if [ -n "$prefix" ]; then
 		built=build/$1
+		deploy/deps.sh "$1"
 		fetch_sysroot
 		triplet=${prefix%-}
 		export PKG_CONFIG_SYSROOT_DIR=$sysroot

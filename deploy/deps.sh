@@ -6,7 +6,9 @@
 #   deps.sh build      installs what the build needs
 #   deps.sh deb        installs what the build and the Debian package need
 #   deps.sh shop       installs what the tests, the Debian package and the machines of tests/shop need
-#   deps.sh dist       installs what the tests and all release files need
+#   deps.sh dist       installs what the release files for this machine's architecture need
+#   deps.sh ARCH       installs what a cross build for amd64 or arm64 needs in addition
+#   deps.sh deploy     installs what the tests of the release files need
 #   deps.sh browser    installs what the tests need, and a browser for the test of the status page
 #   deps.sh check      installs nothing; names what the build lacks, and exits with 1 if anything is missing
 #   deps.sh libraries  prints the Debian packages of the linked libraries, separated by commas
@@ -88,10 +90,12 @@ libraries)
 check | build) groups=(build) ;;
 test | deb) groups=(build "${1:-test}") ;;
 shop) groups=(build test deb shop) ;;
-dist) groups=(build test deb dist) ;;
+dist) groups=(build deb dist) ;;
+amd64 | arm64) groups=(cross "$1") ;;
+deploy) groups=(build test deb shop dist deploy) ;;
 browser) groups=(build test browser) ;;
 *)
-	echo "usage: deps.sh [test|build|deb|shop|dist|browser|check|libraries]" >&2
+	echo "usage: deps.sh [test|build|deb|shop|dist|amd64|arm64|deploy|browser|check|libraries]" >&2
 	exit 2
 	;;
 esac

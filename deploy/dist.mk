@@ -3,7 +3,7 @@
 
 .PHONY: dist deb pages test-deploy demo-kind test-kind
 
-DIST_ARCH := $(or $(ARCH),$(shell dpkg --print-architecture 2>/dev/null))
+DIST_ARCH := $(or $(ARCH),amd64 arm64)
 DIST_VERSION := $(shell sed -n 's/^.define KEDGE_VERSION "\(.*\)"/\1/p' shim/base/version.h)
 # As LIBS, everything from archives; Debian's archive of libuv has a name of its own.
 STATIC_LIBS = -Wl,--start-group $(filter-out -Wl$(comma)-B% -Wl$(comma)--start-group -Wl$(comma)--end-group, \
@@ -11,7 +11,7 @@ STATIC_LIBS = -Wl,--start-group $(filter-out -Wl$(comma)-B% -Wl$(comma)--start-g
 # The linker warns of functions that load modules: deploy/static.c sees to it that they do not.
 STATIC_WARNINGS := in statically linked applications requires|: in function
 
-# One static, stripped program, its bill of materials, its pages, in build/dist; ARCH=arm64 crosses.
+# The release files, in build/dist.
 dist:
 	@deploy/dist.sh $(DIST_VERSION) $(DIST_ARCH)
 

@@ -1,9 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # The steps that the scripts of the Debian package and of the RPM share. The packages install this file in
-# /usr/share/kedge. It never runs kedge, because the installed program may be the one that is broken.
+# /usr/share/kedge. An upgrade never runs kedge, because the installed program may be the one that is broken.
 #
-#   configure  installs the configuration, if there is none
+#   configure  installs the configuration, if there is none, and takes over from a static binary
 #   remember   records the running servers, before an upgrade replaces the files
 #   restart    restarts the services, and fails if a recorded server does not return
 #   verify     fails if the last upgrade has failed
@@ -30,6 +30,11 @@ configure() {
 	elif grep -q '^listen-client-urls:.*http://' "$config"; then
 		say "$config serves plain HTTP, so every user of this machine can read and write all keys."
 		say "To require a client certificate, copy the client URLs and cert-dir from /usr/share/kedge/kedge.yaml."
+	fi
+	# The program and the units that `kedge setup` has installed would hide those of the package.
+	if [ -z "${DPKG_ROOT:-}" ] && grep -qs 'kedge setup' /etc/tmpfiles.d/kedge.conf; then
+		if may_control_services restart; then remember; fi
+		/usr/bin/kedge setup remove
 	fi
 }
 

@@ -6,7 +6,7 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/deploy/lib.sh
 [ "$(dpkg --print-architecture)" = amd64 ] || skip "crossing is tried from amd64 to arm64 alone"
-deploy/deps.sh dist || skip "the cross compiler cannot be installed here"
+deploy/deps.sh deploy || skip "the cross compiler cannot be installed here"
 need_tool qemu-aarch64-static qemu-user-static
 deploy/dist.sh "$VERSION" arm64 >/dev/null || skip "the cross build fails: is Debian's archive reachable?"
 kedge=build/dist/$VERSION/arm64/kedge

@@ -8,7 +8,7 @@ need_engine
 
 old=$VERSION~1 new=$VERSION
 arch=$(dpkg --print-architecture)
-deploy/deps.sh dist || die "the tools for this test cannot be installed"
+deploy/deps.sh deploy || die "the tools for this test cannot be installed"
 deploy/deb.sh "$new" || die "the package was not built"
 deb_as "build/deb/kedge_${new}_$arch.deb" "$old" "build/deb/kedge_${old}_$arch.deb"
 pages=build/deb/kedge-$new/build/pages
