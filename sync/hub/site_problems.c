@@ -293,6 +293,7 @@ void site_problems_fill_card(const struct fleet *fleet, const struct fleet_site 
 
 	problems_init(&problems, PROBLEMS_NAMES_ONLY);
 	is_reported = collect(fleet, site, &problems);
+	memcpy(card->version, site->version, sizeof(card->version));
 	card->problems = problems_summarize(&problems);
 	if (!is_reported && !card->linked_since_ms)
 		card->health = CARD_NOT_CONNECTED;

@@ -23,7 +23,7 @@ enum severity site_problems_worst(const struct fleet *fleet, const struct fleet_
 struct problem_list site_problems_summary(const struct fleet *fleet, const struct fleet_site *site);
 void site_problems_put(const struct fleet *fleet, const struct fleet_site *site, const char *name,
 		       struct out *out);
-/* Sets the problems and the health of a Site object whose other fields are complete. */
+/* Sets the problems, health and version of a Site object whose other fields are complete. */
 void site_problems_fill_card(const struct fleet *fleet, const struct fleet_site *site,
 			     struct site_card *card);
 

@@ -154,6 +154,11 @@ static json_t *make_status(const struct site_card *card, const json_t *old, int6
 	if (card->service_ranges.text[0])
 		failed |= json_object_set_new(status, "serviceRanges",
 					      json_string(card->service_ranges.text));
+	if (card->version[0])
+		failed |= json_object_set_new(status, "kedgeVersion", json_string(card->version));
+	else if (json_object_get(old, "kedgeVersion"))
+		failed |= json_object_set(status, "kedgeVersion",
+					  json_object_get(old, "kedgeVersion"));
 	if (card->root_ms) {
 		failed |= set_time(status, "stateRootTime", card->root_ms);
 		failed |= json_object_set_new(status, "stateRoot", json_string(card->root));

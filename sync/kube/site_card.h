@@ -7,7 +7,7 @@
  *   spec    profile
  *   status  state, message, linkedSince, lastSyncTime, lagSeconds, lagRevisions, conflicts, held,
  *	     heldAtSite, namespaces, stateRoot, stateRootEqual, stateRootTime, problems,
- *	     partialTwin, serviceRanges; the conditions Ready and Healthy
+ *	     partialTwin, serviceRanges, kedgeVersion; the conditions Ready and Healthy
  *
  * A hub writes both; they never travel (sync/rules).  docs/reference/site-resource.md tells people
  * of them.
@@ -15,6 +15,7 @@
 #ifndef SYNC_KUBE_SITE_CARD_H
 #define SYNC_KUBE_SITE_CARD_H
 
+#include "shim/base/health.h"
 #include "shim/base/problem_list.h"
 #include "sync/kube/object.h"
 #include "sync/kube/service_ranges.h"
@@ -72,6 +73,7 @@ struct site_card {
 	bool root_is_equal;
 	char root[CARD_ROOT_BYTES];
 	struct service_ranges service_ranges;
+	char version[HEALTH_VERSION_BYTES_MAX + 1]; /* "": not reported since the hub started */
 };
 
 #define CARD_PLACES 2 /* a site's twin, and the hub's own registry */

@@ -86,6 +86,7 @@ static const struct built_in_table {
 			COLUMN("MESSAGE", CELL_TEXT, "message"))},
 	{"sites.kedge.dev", LIST(COLUMN("CONFLICTS", CELL_NUMBER, "status.conflicts"),
 				 COLUMN("HELD", CELL_NUMBER, "status.held"),
+				 WIDE("KEDGE", CELL_TEXT, "status.kedgeVersion"),
 				 WIDE("MESSAGE", CELL_TEXT, "status.message"))},
 	{NULL, LIST(AGE)},
 };
