@@ -19,6 +19,7 @@
 /* Below the registry. */
 #define UPGRADE_KEYS "kedge.dev/upgrades/"
 #define UPGRADE_KEY UPGRADE_KEYS UPGRADE_NAMESPACE "/" UPGRADE_NAME
+#define UPGRADE_VALUES_KEY "configmaps/" UPGRADE_NAMESPACE "/site"
 #define UPGRADE_DEFINITION "apiextensions.k8s.io/customresourcedefinitions/" UPGRADE_DEFINITION_NAME
 
 /* Returns the CustomResourceDefinition for an API server as a new reference, or NULL. */

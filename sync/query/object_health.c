@@ -168,6 +168,25 @@ static struct object_health of_api_service(const json_t *object)
 	return by_condition(object, "Available");
 }
 
+/* The first line of a message names the machine and the cause.  Its journal follows. */
+static struct object_health of_upgrade(const json_t *object)
+{
+	const json_t *stalled = true_condition(object, "Stalled");
+	const json_t *condition = stalled ? stalled : object_json_condition(object, "Ready");
+	const char *message = object_json_text(condition, "message");
+	const enum object_health_state state = stalled ? OBJECT_FAILED : OBJECT_PROGRESSING;
+
+	if (!condition || object_json_integer(object, "status.observedGeneration") !=
+				  object_json_integer(object, "metadata.generation"))
+		return because(OBJECT_PROGRESSING,
+			       "no machine has reported on it. If that lasts, run `kedge upgrade "
+			       "status` at the site, which may no longer allow upgrades");
+	if (!stalled && true_condition(object, "Ready"))
+		return ready;
+	return object_health_because(state, "%s%s%.*s", object_json_text(condition, "reason"),
+				     *message ? ": " : "", (int)strcspn(message, "\n"), message);
+}
+
 /* `kubectl wait` ignores such a condition, too. */
 bool object_health_is_stale(const json_t *object, const json_t *part)
 {
@@ -215,6 +234,7 @@ static const struct kind_judge {
 	{"v1", "PersistentVolume", of_storage, false},
 	{"apiextensions.k8s.io", "CustomResourceDefinition", of_definition, false},
 	{"apiregistration.k8s.io", "APIService", of_api_service, false},
+	{"kedge.dev", "Upgrade", of_upgrade, false},
 	{NULL, NULL, of_other, false},
 };
 

@@ -3,7 +3,7 @@
  *
  * Deployments, StatefulSets and DaemonSets follow `kubectl rollout status`.  A Job is ready when it
  * is complete or suspended, and a Pod when it is ready or has succeeded.  ReplicaSets,
- * ReplicationControllers, claims, volumes, definitions and APIServices have rules, too.  Any other
+ * ReplicationControllers, claims, volumes, definitions, APIServices and Upgrades have rules, too.  Any other
  * object is ready unless its status.observedGeneration is behind, its condition Reconciling is
  * True, or its condition Ready is not True for the present generation; the condition Stalled makes
  * it fail.  Without a condition Ready, common signs of failure count as well.  The rules of
@@ -15,7 +15,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#define OBJECT_HEALTH_REASON_BYTES 160
+#define OBJECT_HEALTH_REASON_BYTES 256
 #define OBJECT_NOT_OBSERVED "the controller has not seen the latest change"
 
 enum object_health_state { OBJECT_READY, OBJECT_PROGRESSING, OBJECT_FAILED };

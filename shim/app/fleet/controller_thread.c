@@ -13,6 +13,7 @@
 #include "sync/etcd/watch.h"
 #include "sync/fleet/controller.h"
 #include "sync/fleet/records/placement.h"
+#include "sync/kube/upgrade_definition.h"
 
 #include <malloc.h>
 #include <stdlib.h>
@@ -157,6 +158,13 @@ static enum err make_definition(void *context, const struct kube_birth *birth, s
 	return placement_definition_write(birth, old, value);
 }
 
+static enum err make_upgrade_definition(void *context, const struct kube_birth *birth,
+					struct bytes old, struct buffer *value)
+{
+	(void)context;
+	return upgrade_definition_write(birth, old, value);
+}
+
 /* The watches begin before anything that the controller will read. */
 static enum err start_watches(struct controller_thread *thread, const struct hub_client *hub,
 			      char *problem)
@@ -208,8 +216,10 @@ static int start(struct controller_thread *thread, const struct invocation *call
 	if (status)
 		return status;
 	if (stored_object_update(hub->etcd, FLEET_OBJECTS PLACEMENT_DEFINITION, make_definition,
-				 NULL, problem))
-		return verb_cannot(problem, "install the definition of Placement");
+				 NULL, problem) ||
+	    stored_object_update(hub->etcd, FLEET_OBJECTS UPGRADE_DEFINITION,
+				 make_upgrade_definition, NULL, problem))
+		return verb_cannot(problem, "install the definitions of Placement and Upgrade");
 	if (etcd_client_new(&hub->access, &client, problem))
 		return verb_cannot(problem, "start the fleet controller");
 	etcd_client_be_patient(

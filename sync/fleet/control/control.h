@@ -38,6 +38,7 @@ struct tracked_placement {
 	int64_t rollout_revision;
 	struct rollout rollout;
 	struct cached_revision *revisions;
+	bool has_upgrade; /* in the current revision; see control_upgrade.h */
 	json_t *removals; /* the record of removals.h, as of the following release */
 	int64_t removals_sequence;
 	struct site_slot **slots;

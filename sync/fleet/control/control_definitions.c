@@ -3,6 +3,7 @@
 
 #include "sync/fleet/objects/lost_fields.h"
 #include "sync/fleet/objects/object_kind.h"
+#include "sync/kube/upgrade_definition.h"
 
 void definition_cache_fini(struct definition_cache *cache)
 {
@@ -67,7 +68,11 @@ bool control_check_definition(struct site_lookup *lookup, struct definition_cach
 		     !object_json_at(cache->at_site, "metadata.deletionTimestamp") &&
 		     (!object_json_at(cache->at_site, "spec.versions") ||
 		      find_version(cache->at_site, resource));
-	if (!is_defined)
+	if (!is_defined && slice_is(change->key, UPGRADE_KEY))
+		message_set(ret_message, "The site does not allow upgrades from the hub. On each "
+					 "of its machines, install kedge 0.6.0 or later, and run: "
+					 "kedge setup k3s --upgrades URL --upgrade-key FILE");
+	else if (!is_defined)
 		message_set(ret_message,
 			    "%.*s needs version %s of the CustomResourceDefinition %s, which the "
 			    "site lacks. Install the definition at the site, or label it at the "

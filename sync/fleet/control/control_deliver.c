@@ -10,6 +10,7 @@
 #include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/control/control_room.h"
 #include "sync/fleet/control/control_stability.h"
+#include "sync/fleet/control/control_upgrade.h"
 #include "sync/fleet/control/control_window.h"
 #include "sync/fleet/mistakes.h"
 
@@ -153,7 +154,8 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 	if (cancels_removal(slot) || control_must_offer_fields(slot))
 		return ACTION_ASK;
 	if (!receipt->applying[0] && !control_needs_recovery(slot) &&
-	    (slot->jobs.has_success || take_notes(controller, slot, &notes)))
+	    (slot->jobs.has_success || control_upgrade_needs_record(slot) ||
+	     take_notes(controller, slot, &notes)))
 		return ACTION_RECORD;
 	if (slot->blocked || (!needs_delivery(controller, slot) &&
 			      !needs_holders(controller, slot) && !slot->recovery.can_rebase))
@@ -344,6 +346,8 @@ static bool plan_record(struct fleet_controller *controller, struct workspace *w
 {
 	if (slot->jobs.has_success)
 		return control_plan_results(controller, work, slot, delivery, plan);
+	if (control_upgrade_needs_record(slot))
+		return control_plan_upgrade_record(controller, work, slot, delivery, plan);
 	*plan = (struct site_plan){.txn = {.work = work}, .receipt = delivery->receipt};
 	take_notes(controller, slot, &plan->receipt.notes);
 	site_plan_put_receipt(&plan->txn, delivery, &plan->receipt);

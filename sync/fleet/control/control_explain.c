@@ -101,6 +101,11 @@ void control_explain(struct fleet_controller *controller, struct site_slot *slot
 	workspace_fini(&work);
 	if (object)
 		health = control_judge(controller, slot->placement, slot->site->name, object);
+	else if (slot->upgrade.is_delivered && (slot->all_marks & MARK_MODIFIED))
+		health = object_health_because(
+			OBJECT_PROGRESSING,
+			"it was deleted at the site. Run: kedge fleet reset %s --site %s",
+			slot->placement->name, slot->site->name);
 	json_decref(object);
 	find_advice(controller, slot, advice);
 	/* The advice replaces the reason, so that the message has room for the whole command. */

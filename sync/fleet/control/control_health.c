@@ -9,6 +9,7 @@
 #include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/objects/api_service.h"
 #include "sync/fleet/objects/object_kind.h"
+#include "sync/kube/upgrade_definition.h"
 #include "sync/rules/local_rules.h"
 
 #include <stdlib.h>
@@ -140,6 +141,9 @@ static uint8_t mark_of(struct workspace *work, struct judged_site site,
 	struct object_health health;
 	json_t *json;
 
+	/* Without the object, nothing shows which version the machines have. */
+	if (!twin.size && slice_is(object->key, UPGRADE_KEY))
+		return mark | MARK_PROGRESSING;
 	if (!twin.size || object_kind_has(object->key, KIND_NO_STATUS))
 		return mark;
 	json = stored_json(twin);

@@ -5,6 +5,7 @@
 #include "shim/base/crc32c.h"
 #include "sync/fleet/control/control_adoption.h"
 #include "sync/kube/site_card.h"
+#include "sync/kube/upgrade_definition.h"
 
 #include <stdlib.h>
 
@@ -259,7 +260,8 @@ static void compare_key(struct fleet_controller *controller, const struct kv *kv
 	if (object)
 		object->scan = controller->scan;
 	if (object ? object->mod_revision != kv->mod_revision
-		   : is_reload || !key_starts_with(key, "kedge.dev/"))
+		   : is_reload || !key_starts_with(key, "kedge.dev/") ||
+			     key_starts_with(key, UPGRADE_KEYS))
 		fleet_controller_notify(controller, kv->key);
 }
 

@@ -10,6 +10,7 @@
 #include "sync/fleet/control/control_rebase.h"
 #include "sync/fleet/control/control_removals.h"
 #include "sync/fleet/control/control_rollback.h"
+#include "sync/fleet/control/control_upgrade.h"
 
 struct site_delivery control_delivery(const struct fleet_controller *controller,
 				      const struct site_slot *slot, const struct site_view *view)
@@ -166,6 +167,7 @@ bool control_prepare(struct fleet_controller *controller, struct workspace *work
 
 	delivery->revision = target.revision;
 	delivery->sequence = target.sequence;
+	delivery->values.upgrade_window = control_upgrade_window(slot, target.revision);
 	if (!target.revision[0])
 		delivery->receipt.request = REQUEST_REMOVE;
 	if (prepare(controller, work, slot, delivery, message) && !work->failed)

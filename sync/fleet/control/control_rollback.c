@@ -5,6 +5,7 @@
 #include "sync/fleet/helm/hook_steps.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/plan/rollback.h"
+#include "sync/kube/upgrade_definition.h"
 
 #include <stdlib.h>
 
@@ -75,6 +76,14 @@ static struct bytes find_earlier_hook(struct fleet_controller *controller, struc
 	return BYTES_LITERAL("");
 }
 
+static bool changes_upgrade(const struct fleet_revision *good, const struct fleet_revision *failed)
+{
+	const struct revision_object *old = revision_find(good, BYTES_LITERAL(UPGRADE_KEY));
+	const struct revision_object *new = revision_find(failed, BYTES_LITERAL(UPGRADE_KEY));
+
+	return new && (!old || old->hash != new->hash);
+}
+
 /* Sets the revision of the rollback, or returns the reason why there is none. */
 static struct bytes find_revision(struct fleet_controller *controller, struct workspace *work,
 				  struct site_slot *slot)
@@ -90,6 +99,8 @@ static struct bytes find_revision(struct fleet_controller *controller, struct wo
 	struct fleet_revision revision;
 	struct bytes cause;
 
+	if (failed && changes_upgrade(good ? good : &revision_empty, failed))
+		return BYTES_LITERAL("its machines revert a failed upgrade of kedge themselves");
 	if (!good || !good->count || !failed || !migrated)
 		return BYTES_LITERAL(
 			"the hub knows no earlier revision with which it was ready. Before you "

@@ -6,6 +6,7 @@
 #include "shim/base/grow.h"
 #include "sync/fleet/control/control_fields.h"
 #include "sync/fleet/control/control_stability.h"
+#include "sync/fleet/control/control_upgrade.h"
 #include "sync/fleet/control/control_window.h"
 #include "sync/fleet/plan/site_checks.h"
 #include "sync/kube/site_card.h"
@@ -352,6 +353,7 @@ static void finish_inspection(struct fleet_controller *controller, const struct 
 	assert(site->is_queued && site == controller->queue_first);
 	for (struct site_slot *slot = site->slots; slot; slot = slot->next) {
 		control_examine_stability(controller, slot);
+		control_examine_upgrade(controller, slot);
 		control_examine_images(controller, slot, view);
 		control_rehearse(controller, slot, view);
 	}

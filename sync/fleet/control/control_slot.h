@@ -39,6 +39,12 @@ struct slot_window {
 	bool is_missed;
 };
 
+struct slot_upgrade {
+	bool is_delivered;
+	bool awaits_window;  /* according to the site's status */
+	bool has_old_window; /* in the ConfigMap `site` */
+};
+
 struct site_window {
 	json_t *text; /* NULL: the site has no window, and the verdict is WINDOW_OPEN */
 	struct window_verdict verdict;
@@ -63,6 +69,7 @@ struct site_slot {
 	struct stability stored_stability; /* as it was last read from the receipt */
 	struct slot_rollback rollback;
 	struct slot_window window;
+	struct slot_upgrade upgrade;
 	int64_t downloaded; /* the sum of a sequence and `fields` for which no download is needed */
 	bool has_failed;    /* with the revision that it has, which need not be the current one */
 	bool was_settling;  /* It must be examined again when control_is_settling() ends. */

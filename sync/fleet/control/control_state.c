@@ -5,6 +5,7 @@
 #include "sync/fleet/control/control_fields.h"
 #include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/control/control_stability.h"
+#include "sync/fleet/control/control_upgrade.h"
 #include "sync/fleet/control/control_window.h"
 #include "sync/fleet/mistakes.h"
 
@@ -38,7 +39,9 @@ static struct delivery_facts facts_of(const struct fleet_controller *controller,
 	return (struct delivery_facts){
 		.receipt = &slot->receipt,
 		.revision = slot->placement->rollout.current,
-		.deadline_ms = slot->placement->spec.deadline_ms,
+		.deadline_ms = control_upgrade_suspends_deadline(slot)
+				       ? INT64_MAX
+				       : slot->placement->spec.deadline_ms,
 		.now_ms = controller->now_ms,
 		.unready_ms = was_ready ? slot->stability.unready_ms : 0,
 		.keeps_failing = was_ready &&
@@ -95,6 +98,10 @@ static enum delivery_state judge_site(struct fleet_controller *controller, struc
 	facts.window = control_window_for(slot, target, controller->now_ms);
 	if (facts.window == WINDOW_CLOSED && !slot->is_behind)
 		facts.window = WINDOW_OPEN; /* The site waits for its stage first. */
+	if (control_upgrade_waits(slot) && !strcmp(slot->receipt.revision, rollout->current)) {
+		facts.awaits_window = true;
+		facts.window = slot->site->window.verdict.state;
+	}
 	/* A hook that the site has missed may be what its workloads need. */
 	if (strcmp(slot->receipt.revision, rollout->current) != 0 &&
 	    slot->jobs.worst <= JOB_RUNNING)
@@ -132,6 +139,7 @@ static void count_skipped(struct tracked_placement *placement)
 
 void control_count(struct fleet_controller *controller, struct tracked_placement *placement)
 {
+	control_find_upgrade(controller, placement);
 	memset(placement->situation.counts, 0, sizeof(placement->situation.counts));
 	for (size_t i = 0; i < placement->slot_count; i++) {
 		struct site_slot *slot = placement->slots[i];

@@ -134,8 +134,9 @@ static bool ignores_hours(const struct site_slot *slot, struct rollout_target ta
 	const struct receipt *receipt = &slot->receipt;
 	bool is_urgent = !strcmp(target.revision, rollout->urgent);
 
+	/* Even the first Upgrade restarts what the site runs. */
 	if (!receipt->sequence)
-		return true;
+		return is_urgent || !slot->placement->has_upgrade;
 	/* In a recovery, the receipt names only a part of what the site runs. */
 	if (receipt->recovering || hook_log_is_ahead(&rollout->hooks, receipt, target.sequence))
 		return is_urgent;
@@ -145,7 +146,8 @@ static bool ignores_hours(const struct site_slot *slot, struct rollout_target ta
 		       (control_has_new_fields(slot) ||
 			llabs(now_ms - rollout->urgent_ms) < slot->placement->spec.deadline_ms);
 	return is_urgent || (slot->has_failed && is_earlier(slot, target.revision)) ||
-	       (slot->window.only_installs && slot->window.sequence == target.sequence &&
+	       (slot->window.only_installs && !slot->placement->has_upgrade &&
+		slot->window.sequence == target.sequence &&
 		slot->window.delivery == receipt->delivered_generation) ||
 	       continues_upgrade(slot, now_ms);
 }

@@ -5,6 +5,7 @@
 #include "sync/fleet/objects/object_kind.h"
 #include "sync/fleet/objects/object_rules.h"
 #include "sync/fleet/plan/site_fields.h"
+#include "sync/kube/upgrade_definition.h"
 #include "sync/merge/choice.h"
 #include "sync/reconcile/digest.h"
 #include "sync/rules/api_carrier.h"
@@ -59,8 +60,9 @@ static bool has_finalizer(const struct stored_object *object, const char *name)
 
 static bool is_never_delivered(struct bytes key, const struct stored_object *object)
 {
-	if (key_starts_with(key, "kedge.dev/") || key_starts_with(key, "events/") ||
-	    slice_is(key, PLACEMENT_DEFINITION))
+	if ((key_starts_with(key, "kedge.dev/") && !key_starts_with(key, UPGRADE_KEYS)) ||
+	    key_starts_with(key, "events/") || slice_is(key, PLACEMENT_DEFINITION) ||
+	    slice_is(key, UPGRADE_DEFINITION))
 		return true;
 	/* Flux marks the objects that it reconciles here.  Its other objects are for the sites. */
 	return has_finalizer(object, "finalizers.fluxcd.io");
@@ -138,6 +140,9 @@ static const char *find_refusal(struct workspace *work, struct bytes key,
 		return "is in the namespace " RECEIPT_NAMESPACE ", which is reserved for receipts";
 	if (bytes_equal(key, workspace_format(work, "configmaps/%.*s/site", BYTES_ARGS(namespace))))
 		return "has the name of the ConfigMap that holds each site's values";
+	if (key_starts_with(key, UPGRADE_KEYS) && !slice_is(key, UPGRADE_KEY))
+		return "would be ignored, because sites read only the Upgrade " UPGRADE_NAME
+		       " in the namespace " UPGRADE_NAMESPACE;
 	return site_fields_refusal(work, object);
 }
 

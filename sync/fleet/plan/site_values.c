@@ -3,6 +3,7 @@
 
 #include "shim/base/crc32c.h"
 #include "sync/fleet/objects/object_kind.h"
+#include "sync/kube/upgrade_definition.h"
 
 #include <stdlib.h>
 
@@ -72,8 +73,9 @@ static bool holds_values(const struct stored_object *object, struct bytes hash)
 	return slice_is(hash, found);
 }
 
-struct merge_outcome site_values_merge(struct workspace *work, const struct site_values *values,
-				       const struct merge_request *request)
+static struct merge_outcome merge_config_map(struct workspace *work,
+					     const struct site_values *values,
+					     const struct merge_request *request)
 {
 	struct bytes hash = bytes_of_string(values->hash), old_hash;
 	struct stored_object twin = {0};
@@ -110,4 +112,20 @@ struct merge_outcome site_values_merge(struct workspace *work, const struct site
 	return (struct merge_outcome){.action = MERGE_PUT,
 				      .value = stored_build(work, &parts),
 				      .replaces_local = is_local};
+}
+
+struct merge_outcome site_values_merge(struct workspace *work, const struct site_values *values,
+				       const struct merge_request *request)
+{
+	struct site_values own;
+	json_t *annotations;
+
+	if (!slice_is(request->key, UPGRADE_VALUES_KEY))
+		return merge_config_map(work, values, request);
+	annotations = json_pack("{ss*}", SITE_VALUE_ANNOTATION UPGRADE_WINDOW_KEY,
+				values->upgrade_window);
+	own = site_values_of(work, request->site, annotations);
+	work->failed |= values->upgrade_window && !own.has_own;
+	json_decref(annotations);
+	return merge_config_map(work, &own, request);
 }

@@ -11,6 +11,9 @@ struct site_values {
 	struct bytes data; /* the ConfigMap's field `data`, in protobuf */
 	char hash[REVISION_NAME_BYTES];
 	bool has_own; /* values besides the name */
+	/* Takes the place of those values in the namespace of the Upgrade, so it is not part of
+	 * `data` and `hash`.  NULL: there is none. */
+	const char *upgrade_window;
 };
 
 /* `annotations` is the Site's metadata.annotations, or NULL. */

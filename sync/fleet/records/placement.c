@@ -9,6 +9,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#define UPGRADE_DEADLINE_MS 3600000 /* Two members download, install and verify in turn. */
 #define DEFAULT_DEADLINE_MS (10 * 60 * INT64_C(1000))
 #define DEFAULT_DOWNLOAD_MS (6 * 3600 * INT64_C(1000))
 #define DEFAULT_HELPER "busybox:1.37-musl"
@@ -229,6 +230,12 @@ void placement_read(struct bytes value, struct placement *ret_placement)
 	    !read_spec(ret_placement, json_object_get(ret_placement->object, "spec")))
 		ret_placement->stage_count = 0;
 	read_recheck(ret_placement, json_object_get(ret_placement->object, "spec"));
+}
+
+void placement_default_deadline(struct placement *placement, bool has_upgrade)
+{
+	if (!object_json_at(placement->object, "spec.progressDeadline"))
+		placement->deadline_ms = has_upgrade ? UPGRADE_DEADLINE_MS : DEFAULT_DEADLINE_MS;
 }
 
 void placement_fini(struct placement *placement)

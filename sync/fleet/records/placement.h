@@ -55,6 +55,8 @@ struct placement {
 
 /* An empty value stands for a Placement that does not exist. */
 void placement_read(struct bytes value, struct placement *ret_placement);
+/* Sets `deadline_ms`, unless the spec does. */
+void placement_default_deadline(struct placement *placement, bool has_upgrade);
 void placement_fini(struct placement *placement);
 
 /* The first stage that selects a site with these labels, or PLACEMENT_NO_STAGE. */

@@ -305,14 +305,14 @@ enum delivery_state delivery_state_of(const struct delivery_facts *facts)
 
 	if (!latest[0] || strcmp(latest, facts->revision) != 0)
 		return state_before_delivery(facts);
-	if (facts->is_excluded)
+	if (facts->is_excluded || facts->awaits_window)
 		return state_before_delivery(facts);
 	if (receipt->applying[0] && facts->is_blocked)
 		return DELIVERY_BLOCKED;
 	if (facts->keeps_failing)
 		return DELIVERY_FAILED;
 	if (facts->unready_ms && facts->health == OBJECT_PROGRESSING)
-		is_late = llabs(facts->now_ms - facts->unready_ms) > facts->deadline_ms;
+		is_late &= llabs(facts->now_ms - facts->unready_ms) > facts->deadline_ms;
 	if (!receipt_confirms(receipt, facts->revision) || facts->health == OBJECT_PROGRESSING)
 		return is_late ? DELIVERY_FAILED : DELIVERY_PROGRESSING;
 	/* A Deployment acknowledges a new spec before it clears the failure of the previous one. */

@@ -142,6 +142,7 @@ struct delivery_facts {
 	int64_t unready_ms; /* when the site stopped being ready with this delivery, or 0 */
 	bool keeps_failing; /* It has done so too often. */
 	enum window_state window;
+	bool awaits_window; /* It has the revision, and needs its window to install an Upgrade. */
 	enum download_state download;
 	bool is_disconnected;  /* according to the Site object */
 	bool has_partial_twin; /* likewise */
