@@ -94,6 +94,12 @@ const struct command setup_commands[] = {
 			     "The namespaces that --pod-access opens, or * for all."),
 			SWITCH("--reset-options", "Turn off those of the previous five options "
 						  "that you do not repeat."),
+			FLAG("--upgrades", "URL|off",
+			     "Let the hub upgrade kedge to versions from this signed apt "
+			     "repository. Default: off."),
+			FLAG("--upgrade-key", "FILE",
+			     "Trust only the OpenPGP public keys in FILE for that repository.",
+			     .kind = FLAG_PATH),
 			FLAG("--k3s-token-file", "FILE",
 			     "Use the k3s token in FILE. A machine that replaces a site needs the "
 			     "token of the old one.",

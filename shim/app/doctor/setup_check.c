@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/doctor/setup_check.h"
 
+#include "shim/app/doctor/verdict.h"
 #include "shim/app/machine/k3s_address.h"
 #include "shim/app/machine/k3s_guard.h"
 #include "shim/app/machine/systemctl.h"
+#include "shim/app/machine/upgrade_source.h"
 #include "shim/base/user_path.h"
 #include "sync/object/object_json.h"
 
@@ -15,21 +17,40 @@ static void report_gap(const struct machine_survey *survey, const char *text)
 		     "repeat `kedge setup k3s`, which keeps your options", "%s", text);
 }
 
-/* A mask is the documented way to turn the timer off. */
-static bool lacks_renewal(const struct machine_survey *survey)
+/* A mask is the documented way to turn a timer off. */
+static bool lacks_timer(const struct machine_survey *survey, const char *name)
 {
-	const json_t *timer = json_object_get(survey->units, K3S_RENEW_TIMER);
+	const json_t *timer = json_object_get(survey->units, name);
 	const enum unit_state state = systemctl_state(timer);
 
 	return state != UNIT_UNKNOWN && !object_json_is(timer, "LoadState", "masked") &&
 	       (state != UNIT_RUNNING || systemctl_is_disabled(timer));
 }
 
-/* The regular checks leave these findings out, so that an upgrade raises no alert. */
+static void check_upgrades(const struct machine_survey *survey)
+{
+	if (!survey->is_service || !user_path_exists(UPGRADE_SOURCE_FILE))
+		return;
+	if (!user_path_exists(UPGRADE_KEY_FILE))
+		findings_report(survey->findings,
+				VERDICT(MACHINE_CHECK, "upgrades", GRACE_CHANGE_S,
+					"run `kedge setup k3s --upgrade-key FILE`"),
+				"the hub cannot upgrade this machine, because " UPGRADE_KEY_FILE
+				" is missing");
+	else if (lacks_timer(survey, UPGRADE_TIMER))
+		findings_report(survey->findings,
+				VERDICT(MACHINE_CHECK, "upgrades", GRACE_CHANGE_S,
+					"run `systemctl enable --now " UPGRADE_TIMER "`"),
+				"the hub cannot upgrade this machine, because " UPGRADE_TIMER
+				" is off");
+}
+
 void setup_check(const struct machine_survey *survey)
 {
 	char unit[HOST_FILE_BYTES], address[HOST_VALUE_BYTES];
 
+	check_upgrades(survey);
+	/* The regular checks leave the rest out, so that an upgrade raises no alert. */
 	if (survey->memory || !survey->is_set_up || !host_file_read(K3S_UNIT_DROP_IN, unit))
 		return;
 	if (!strstr(unit, K3S_GUARD_COMMAND) || !k3s_is_guarded())
@@ -42,7 +63,7 @@ void setup_check(const struct machine_survey *survey)
 			     "k3s still runs with the settings of an older set-up");
 	if (!strstr(unit, K3S_NETWORK_COMMAND))
 		report_gap(survey, "k3s is not prepared to start without a default route");
-	if (lacks_renewal(survey))
+	if (lacks_timer(survey, K3S_RENEW_TIMER))
 		report_gap(survey, K3S_RENEW_TIMER " is off, so nothing restarts k3s before its "
 						   "certificates expire");
 	if (host_setting_find(SITE_OPTIONS_FILE, "virtual-ip", address) &&

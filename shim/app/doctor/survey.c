@@ -4,6 +4,7 @@
 #include "shim/app/cli/location.h"
 #include "shim/app/machine/bounded.h"
 #include "shim/app/machine/systemctl.h"
+#include "shim/app/machine/upgrade_source.h"
 #include "shim/app/runtime/control.h"
 #include "sync/object/object_json.h"
 
@@ -14,8 +15,9 @@
 
 void survey_begin(struct machine_survey *survey)
 {
-	static const char *const units[] = {"kedge.service", "k3s.service",   "keepalived.service",
-					    CHECK_TIMER,     K3S_RENEW_TIMER, NULL};
+	static const char *const units[] = {
+		"kedge.service", "k3s.service", "keepalived.service", CHECK_TIMER, K3S_RENEW_TIMER,
+		UPGRADE_TIMER,	 NULL};
 	const struct config *config = survey->config;
 
 	survey->is_service = config->file && !strcmp(config->file, SERVICE_CONFIG_FILE);

@@ -105,6 +105,7 @@ bool machine_plan_make(struct setup *setup, struct machine_plan *plan)
 	       pair_steps_load(setup, plan) &&
 	       site_options_load(setup, json_object_get(plan->setup_token, "options"),
 				 plan->is_member, &plan->options) &&
+	       upgrade_consent_load(setup, plan->setup_token, &plan->upgrades) &&
 	       check_flags(setup, plan) && pair_steps_plan(setup, plan) &&
 	       pair_changes_plan(setup, plan) && k3s_token_choose(setup, plan);
 }

@@ -7,11 +7,13 @@
 
 #include "shim/app/machine/k3s_guard.h"
 #include "shim/app/setup/site_options.h"
+#include "shim/app/setup/upgrade_consent.h"
 #include "shim/app/setup/virtual_ip.h"
 #include "shim/pair/state.h"
 
 struct machine_plan {
 	struct site_options options;
+	struct upgrade_consent upgrades;
 	struct virtual_ip ip;
 
 	struct bytes hub_token;	 /* empty: none was given */

@@ -102,6 +102,7 @@ static bool prepare(struct setup *setup, struct machine_plan *plan, struct manag
 			  "repeat this command with a token from the hub.");
 	virtual_ip_describe(setup, &plan->ip, plan->k3s.data_dir, files);
 	site_options_describe(setup, &plan->options, files);
+	upgrade_consent_describe(setup, &plan->upgrades, files);
 	nightly_snapshots_describe(setup, files);
 	return k3s_config_describe(setup, plan, files) && managed_files_check(files) &&
 	       result_check_kedge(setup, files) && result_check_k3s(setup, files) &&
@@ -155,13 +156,15 @@ static bool apply(struct setup *setup, const struct machine_plan *plan,
 	return join_hub(setup, plan) && pair_steps_join(setup, plan) &&
 	       k3s_token_write(setup, plan) && settle_lost_settings(setup, plan) &&
 	       make_server_directory(setup, plan) && result_note_stale_server(setup) &&
+	       upgrade_consent_prepare(setup, &plan->upgrades) &&
 	       managed_files_write(setup, files) && units_reload(setup) &&
 	       pair_steps_create(setup, plan) && unit_bring_up(setup, "kedge") &&
 	       pair_changes_begin(setup, plan) && k3s_network_apply(setup) &&
 	       await_hub(setup, plan) && pair_steps_finish(setup, plan) &&
 	       (plan->options.virtual_ip ? unit_bring_up : unit_retire)(setup, "keepalived") &&
 	       nightly_snapshots_enable(setup) && enable_checks(setup) &&
-	       k3s_enable_renewal(setup) && pair_changes_finish(setup, plan);
+	       k3s_enable_renewal(setup) && upgrade_consent_finish(setup, &plan->upgrades) &&
+	       pair_changes_finish(setup, plan);
 }
 
 static void say_next_steps(struct setup *setup, const struct machine_plan *plan,
