@@ -61,6 +61,7 @@ static void test_a_site_is_written_over_and_keeps_what_others_wrote(void **state
 	assert_int_equal(second.size, 0); /* nothing new */
 
 	away.state = CARD_AWAY;
+	strcpy(away.version, "0.6.1");
 	away.namespaces = "shop,team-*";
 	kube_uid((const uint8_t *)"another one, now", birth.uid);
 	birth.now_ms += MINUTE_MS;
@@ -74,6 +75,7 @@ static void test_a_site_is_written_over_and_keeps_what_others_wrote(void **state
 	json_decref(tree);
 
 	away.state = CARD_PAUSED;
+	away.version[0] = 0;
 	birth.now_ms += MINUTE_MS;
 	assert_int_equal(site_card_write(&away, &birth, buffer_bytes(&second), &first), ERR_OK);
 	tree = tree_of(&first);
@@ -83,6 +85,7 @@ static void test_a_site_is_written_over_and_keeps_what_others_wrote(void **state
 				json_object_get(json_object_get(tree, "status"), "conditions"), 0),
 			"lastTransitionTime")),
 		"2026-12-18T02:41:00Z");
+	assert_string_equal(text_at(tree, "status", "kedgeVersion"), "0.6.1");
 	assert_non_null(strstr(text_at(tree, "status", "message"), "resume --site berlin"));
 	json_decref(tree);
 	buffer_fini(&first);
