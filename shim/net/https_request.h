@@ -16,11 +16,11 @@ struct https_client {
 	int wait_ms; /* for the connection, and for each read or write */
 	/* If set, runs after the files are loaded and before any data is exchanged. */
 	void (*before_handshake)(void);
+	const char *method; /* or NULL; PATCH is a server-side apply of Kubernetes */
 };
 
-/* Sends a POST request with `json`, or a GET request if that is empty.  Returns the HTTP status, or
- * 0 and a static text with the cause.  `response` gets the headers and the body, as far as they
- * fit. */
+/* The default method is POST, or GET if `json` is empty.  Returns the HTTP status, or 0 and a
+ * static text with the cause.  `response` gets the headers and the body, as far as they fit. */
 int https_request(const struct https_client *client, const char *target, struct bytes json,
 		  struct buffer *response, const char **ret_why);
 struct bytes https_response_body(const struct buffer *response);

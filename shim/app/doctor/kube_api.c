@@ -4,6 +4,7 @@
 #include "shim/base/limits.h"
 #include "shim/net/host_port.h"
 #include "shim/net/https_request.h"
+#include "sync/object/object_json.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -50,22 +51,28 @@ bool kube_api_of_other(struct kube_api *api)
 	return !access(K0S_KUBECONFIG, F_OK);
 }
 
-static int request(const struct kube_api *api, const char *target, struct buffer *response,
-		   const char **ret_why)
+static int request(const struct kube_api *api, const struct kube_call *call,
+		   struct buffer *response, const char **ret_why)
 {
 	char address[HOST_PORT_BYTES];
 	const struct https_client client = {address,	   api->ca_file, api->cert_file,
-					    api->key_file, WAIT_MS,	 api->before_handshake};
+					    api->key_file, WAIT_MS,	 api->before_handshake,
+					    call->method};
+	char *body = json_dumps(call->body, JSON_COMPACT);
+	int status;
 
 	host_port_join(api->host, (unsigned)strtoul(api->port, NULL, 10), address, sizeof(address));
-	return https_request(&client, target, BYTES_LITERAL(""), response, ret_why);
+	status = https_request(&client, call->target, bytes_of_string(body ? body : ""), response,
+			       ret_why);
+	free(body);
+	return status;
 }
 
 bool kube_api_is_ready(const struct kube_api *api, char why[KUBE_API_WHY_BYTES])
 {
 	struct buffer response = BUFFER_INIT(MIB);
 	const char *cause = "";
-	int status = request(api, "/readyz", &response, &cause);
+	int status = request(api, &(struct kube_call){.target = "/readyz"}, &response, &cause);
 	struct bytes body = https_response_body(&response);
 
 	why[0] = 0;
@@ -79,16 +86,42 @@ bool kube_api_is_ready(const struct kube_api *api, char why[KUBE_API_WHY_BYTES])
 	return status == HTTP_OK;
 }
 
-json_t *kube_api_get(const struct kube_api *api, const char *target)
+int kube_api_send(const struct kube_api *api, const struct kube_call *call, json_t **ret_json)
 {
 	struct buffer response = BUFFER_INIT(RESPONSE_BYTES_MAX);
 	const char *why;
-	int status = request(api, target, &response, &why);
+	int status = request(api, call, &response, &why);
 	struct bytes body = https_response_body(&response);
-	json_t *json = status == HTTP_OK ? json_loadb((const char *)body.data, body.size,
-						      JSON_ALLOW_NUL, NULL)
-					 : NULL;
 
+	if (ret_json && status == HTTP_OK)
+		*ret_json = json_loadb((const char *)body.data, body.size, JSON_ALLOW_NUL, NULL);
 	buffer_fini(&response);
+	return status;
+}
+
+json_t *kube_api_get(const struct kube_api *api, const char *target)
+{
+	json_t *json = NULL;
+
+	(void)kube_api_send(api, &(struct kube_call){.target = target}, &json);
 	return json;
+}
+
+struct ready_servers kube_api_ready_servers(const struct kube_api *api, const char *node)
+{
+	json_t *list = kube_api_get(
+		api, "/api/v1/nodes?labelSelector=node-role.kubernetes.io/control-plane");
+	const json_t *nodes = json_object_get(list, "items");
+	struct ready_servers ready = {0};
+
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		const json_t *item = json_array_get(nodes, i);
+
+		if (!object_json_is(object_json_condition(item, "Ready"), "status", "True"))
+			continue;
+		ready.count++;
+		ready.has_node |= object_json_is(item, "metadata.name", node);
+	}
+	json_decref(list);
+	return ready;
 }

@@ -32,4 +32,21 @@ bool kube_api_is_ready(const struct kube_api *api, char why[KUBE_API_WHY_BYTES])
 /* Returns the response, which the caller releases, or NULL. */
 json_t *kube_api_get(const struct kube_api *api, const char *target);
 
+struct kube_call {
+	const char *method; /* see https_request.h */
+	const char *target;
+	const json_t *body; /* or NULL */
+};
+
+/* Returns the HTTP status, or 0.  With the status 200, `ret_json` gets the response if it is set. */
+int kube_api_send(const struct kube_api *api, const struct kube_call *call, json_t **ret_json);
+
+struct ready_servers {
+	size_t count;
+	bool has_node;
+};
+
+/* Counts the Nodes of the control plane that are ready, and looks for `node` among them. */
+struct ready_servers kube_api_ready_servers(const struct kube_api *api, const char *node);
+
 #endif

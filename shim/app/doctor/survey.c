@@ -65,6 +65,9 @@ static json_t *ask_as_user(void *context)
 			 json_object_get(status, "revision"), "problems",
 			 json_object_get(status, "problems"), "pair-status",
 			 json_object_get(status, "pair-status"));
+	json_object_set(part, "version", json_object_get(status, "version"));
+	json_object_set(part, "role", json_object_get(status, "role"));
+	json_object_set(part, "database-bytes", json_object_get(status, "database-bytes"));
 	json_decref(status);
 	return part;
 }

@@ -34,8 +34,8 @@ struct machine_survey {
 void survey_begin(struct machine_survey *survey);
 void survey_fini(struct machine_survey *survey);
 
-/* Returns "revision", "peers", "problems" and "pair-status" of the status, or NULL if the server
- * does not respond.  The caller releases the result. */
+/* Returns "revision", "peers", "problems", "pair-status", "version", "role" and "database-bytes" of
+ * the status, or NULL if the server does not respond.  The caller releases the result. */
 json_t *survey_ask_server(const struct machine_survey *survey);
 bool survey_is_serving(const struct machine_survey *survey);
 void survey_control_socket(const struct config *config, char *path, size_t path_bytes);

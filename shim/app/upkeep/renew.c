@@ -110,18 +110,9 @@ static void take_finding(struct renewal_facts *facts, const struct finding *find
 static size_t count_ready_servers(const struct k3s_server *k3s)
 {
 	struct kube_api api;
-	json_t *list, *nodes;
-	size_t count = 0;
 
 	kube_api_of_k3s(k3s, &api);
-	list = kube_api_get(&api,
-			    "/api/v1/nodes?labelSelector=node-role.kubernetes.io/control-plane");
-	nodes = json_object_get(list, "items");
-	for (size_t i = 0; i < json_array_size(nodes); i++)
-		count += object_json_is(object_json_condition(json_array_get(nodes, i), "Ready"),
-					"status", "True");
-	json_decref(list);
-	return count;
+	return kube_api_ready_servers(&api, "").count;
 }
 
 static void take_survey(const struct k3s_server *k3s, const struct machine_survey *survey,
@@ -231,6 +222,8 @@ static int restart_in_turn(const struct k3s_server *k3s, struct renewal_facts *f
 	if (result == RESTART_LOCK_BUSY)
 		add_obstacle(facts, OBSTACLE_CANNOT_START,
 			     "another restart of k3s has not finished");
+	else if (result == RESTART_LOCK_CLAIMED) /* A claim never expires, but certificates do. */
+		add_obstacle(facts, OBSTACLE_NO_FAILOVER, "an upgrade of kedge has not finished");
 	else if (result == RESTART_LOCK_FAILED)
 		add_obstacle(facts, OBSTACLE_UNVERIFIED,
 			     "a write with the datastore settings of k3s has failed");

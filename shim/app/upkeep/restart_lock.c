@@ -1,58 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/upkeep/restart_lock.h"
 
-#include "shim/app/machine/k3s.h"
-#include "shim/net/https_request.h"
+#include "shim/app/upkeep/site_keys.h"
 #include "sync/object/object_json.h"
 
-#include <string.h>
-
-#define KEY_BASE64 "L2tlZGdlL2szcy1yZXN0YXJ0" /* /kedge/k3s-restart */
+#define KEY "/kedge/k3s-restart"
 #define LEASE_S 3600
-#define WAIT_MS 10000
-#define RESPONSE_BYTES_MAX 4096
-#define HTTP_OK 200
-#define SCHEME "https://"
 
-/* Releases the request.  Returns the response, or NULL. */
-static json_t *post(const char *target, json_t *request)
+/* Releases both arguments. */
+static enum restart_lock_result change_if(json_t *condition, json_t *change)
 {
-	char url[HOST_VALUE_BYTES], ca[HOST_VALUE_BYTES], cert[HOST_VALUE_BYTES],
-		key[HOST_VALUE_BYTES];
-	const struct https_client client = {url + strlen(SCHEME), ca, cert, key, WAIT_MS, NULL};
-	struct buffer response = BUFFER_INIT(RESPONSE_BYTES_MAX);
-	char *text = json_dumps(request, JSON_COMPACT);
-	json_t *result = NULL;
-	const char *why;
-
-	if (text && k3s_setting("k3s", "datastore-endpoint", url) &&
-	    !strncmp(url, SCHEME, strlen(SCHEME)) && k3s_setting("k3s", "datastore-cafile", ca) &&
-	    k3s_setting("k3s", "datastore-certfile", cert) &&
-	    k3s_setting("k3s", "datastore-keyfile", key) &&
-	    https_request(&client, target, bytes_of_string(text), &response, &why) == HTTP_OK) {
-		const struct bytes body = https_response_body(&response);
-
-		result = json_loadb((const char *)body.data, body.size, 0, NULL);
-	}
-	buffer_fini(&response);
-	json_decref(request);
-	free(text);
-	return result;
-}
-
-enum restart_lock_result restart_lock_take(struct restart_lock *lock)
-{
-	json_t *response = post("/v3/lease/grant", json_pack("{si}", "TTL", LEASE_S));
+	json_t *response = site_keys_post(
+		"/v3/kv/txn", json_pack("{s[o] s[o]}", "compare", condition, "success", change));
 	enum restart_lock_result result = RESTART_LOCK_FAILED;
 
-	snprintf(lock->lease, sizeof(lock->lease), "%s", object_json_text(response, "ID"));
-	json_decref(response);
-	if (!lock->lease[0])
-		return result;
-	response = post("/v3/kv/txn",
-			json_pack("{s[{ss ss si}] s[{s{ss ss}}]}", "compare", "key", KEY_BASE64,
-				  "target", "CREATE", "create_revision", 0, "success",
-				  "request_put", "key", KEY_BASE64, "lease", lock->lease));
 	if (response)
 		result = json_is_true(json_object_get(response, "succeeded")) ? RESTART_LOCK_TAKEN
 									      : RESTART_LOCK_BUSY;
@@ -60,9 +21,52 @@ enum restart_lock_result restart_lock_take(struct restart_lock *lock)
 	return result;
 }
 
+static enum restart_lock_result create(const char *holder, const char *lease)
+{
+	return change_if(json_pack("{so ss si}", "key", site_keys_encode(KEY), "target", "CREATE",
+				   "create_revision", 0),
+			 json_pack("{s{so so ss}}", "request_put", "key", site_keys_encode(KEY),
+				   "value", site_keys_encode(holder), "lease", lease));
+}
+
+enum restart_lock_result restart_lock_take(struct restart_lock *lock)
+{
+	json_t *response = site_keys_post("/v3/lease/grant", json_pack("{si}", "TTL", LEASE_S));
+	enum restart_lock_result result;
+	json_t *holder;
+
+	snprintf(lock->lease, sizeof(lock->lease), "%s", object_json_text(response, "ID"));
+	json_decref(response);
+	result = lock->lease[0] ? create("", lock->lease) : RESTART_LOCK_FAILED;
+	holder = result == RESTART_LOCK_BUSY ? restart_lock_holder() : NULL;
+	if (json_string_length(holder))
+		result = RESTART_LOCK_CLAIMED;
+	json_decref(holder);
+	return result;
+}
+
 void restart_lock_release(struct restart_lock *lock)
 {
 	if (lock->lease[0])
-		json_decref(post("/v3/lease/revoke", json_pack("{ss}", "ID", lock->lease)));
+		json_decref(
+			site_keys_post("/v3/lease/revoke", json_pack("{ss}", "ID", lock->lease)));
 	lock->lease[0] = 0;
+}
+
+json_t *restart_lock_holder(void)
+{
+	return site_keys_get(KEY);
+}
+
+bool restart_lock_claim(const char *holder)
+{
+	return create(holder, "0") == RESTART_LOCK_TAKEN;
+}
+
+bool restart_lock_end_claim(const char *holder)
+{
+	return change_if(json_pack("{so ss so}", "key", site_keys_encode(KEY), "target", "VALUE",
+				   "value", site_keys_encode(holder)),
+			 json_pack("{s{so}}", "request_delete_range", "key",
+				   site_keys_encode(KEY))) != RESTART_LOCK_FAILED;
 }
