@@ -13,7 +13,7 @@ BEGIN {
 	      " shim/app/config shim/app/runtime shim/app/cli shim/app/status shim/app/client" \
 	      " shim/app/machine shim/app/doctor" \
 	      " shim/app/migrate shim/app/pair shim/app/repair shim/app/serve shim/app/twin shim/app/fleet shim/app/get" \
-	      " shim/app/setup shim/app/upkeep shim/app/commands shim/app", modules)
+	      " shim/app/setup shim/app/upkeep shim/app/upgrade shim/app/commands shim/app", modules)
 	for (i in modules)
 		rank[modules[i]] = i + 0
 }

@@ -3,6 +3,7 @@
 #include "shim/app/commands/command.h"
 
 #include "shim/app/setup/setup.h"
+#include "shim/app/upgrade/upgrade.h"
 #include "shim/app/upkeep/upkeep.h"
 #include "sync/enrol/machine_name.h"
 
@@ -161,6 +162,40 @@ const struct command setup_commands[] = {
 				      "or if the Pod tunnel ends at the virtual IP. "
 				      "kedge-check.timer does this.")),
 		.run = k3s_network_run,
+	},
+	{
+		.name = "upgrade",
+		.summary = "Install the version of kedge that the hub requests",
+		.details = "A machine allows this with `kedge setup k3s --upgrades URL`. Run these "
+			   "commands as root.",
+	},
+	{
+		.name = "upgrade status",
+		.summary = "Show how far the upgrade of this machine has come",
+		.examples = "kedge upgrade status",
+		.traits = REPORTS,
+		.run = upgrade_status_run,
+	},
+	{
+		.name = "upgrade run",
+		.summary = "Begin the requested upgrade if it is safe",
+		.details = "kedge-upgrade.timer runs this command every minute, with the flags in "
+			   "UPGRADE_FLAGS of /etc/kedge/upgrade.env. After the download, the "
+			   "upgrade continues in the background.",
+		.examples = "kedge upgrade run",
+		.flags =
+			FLAGS(FLAG("--settle", "DURATION",
+				   "Keep the new version when its checks have passed for this "
+				   "long. Default: 2m.",
+				   .kind = FLAG_DURATION),
+			      FLAG("--deadline", "DURATION",
+				   "Return to the old version if a check still fails this long "
+				   "after the installation. Default: 10m.",
+				   .kind = FLAG_DURATION),
+			      SWITCH("--supervise", "Run the steps after the download. "
+						    "kedge-upgrade-supervisor.service does this.")),
+		.traits = REPORTS,
+		.run = upgrade_run,
 	},
 	{0},
 };

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* packages.h - fetches the package kedge with apt, and installs it with dpkg.
+ *
+ * apt runs with its own configuration, lists and key.  Threads and errors: see host.h. */
+#ifndef SHIM_APP_UPGRADE_PACKAGES_H
+#define SHIM_APP_UPGRADE_PACKAGES_H
+
+#include "shim/app/upgrade/judge.h"
+
+void packages_query(struct installed_package *ret_package);
+/* Sets state->to to the next version on the way to `target`.  Stores that package and state->from
+ * durably, deletes all others, and checks the dependencies and the disk space. */
+bool packages_download(struct upgrade_state *state, const char *target, int64_t database_bytes,
+		       char why[UPGRADE_TEXT_BYTES]);
+/* Installs a stored package, which needs no network.  The server gets `start_s` for its start. */
+bool packages_install(const char *version, int64_t start_s, char why[UPGRADE_TEXT_BYTES]);
+
+#endif
