@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <pwd.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -56,14 +55,12 @@ bool ownership_assume(const char *data_dir)
 	return !owner.user || become(&owner);
 }
 
-bool ownership_give_up_root(const char *data_dir, int fd)
+bool ownership_give_up_root(const char *data_dir, int fd, const struct passwd *service)
 {
-	const struct passwd *service;
 	struct ownership owner;
 
 	ownership_note(&owner, data_dir);
-	service = owner.user || geteuid() ? NULL : getpwnam("kedge");
-	if (service) {
+	if (service && !owner.user && !geteuid()) {
 		owner.user = service->pw_uid;
 		owner.group = service->pw_gid;
 	}

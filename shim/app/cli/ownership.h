@@ -9,6 +9,7 @@
 #define SHIM_APP_CLI_OWNERSHIP_H
 
 #include <limits.h>
+#include <pwd.h>
 #include <stdbool.h>
 #include <sys/types.h>
 #include <time.h>
@@ -28,8 +29,8 @@ bool ownership_restore(const struct ownership *ownership);
 
 /* Makes root the directory's owner for the rest of the process.  False: errno has the cause. */
 bool ownership_assume(const char *data_dir);
-/* The same, but if root owns the directory, root becomes the user kedge.  It stays root only if
- * there is no such user.  The new user also gets the open file `fd`. */
-bool ownership_give_up_root(const char *data_dir, int fd);
+/* The same, but if root owns the directory, root becomes `service`.  It stays root only if
+ * that is NULL.  The new user also gets the open file `fd`. */
+bool ownership_give_up_root(const char *data_dir, int fd, const struct passwd *service);
 
 #endif

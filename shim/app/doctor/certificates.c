@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* certificates.c - whether the server can read its certificates, and clients will take them. */
 #include "shim/app/doctor/doctor.h"
+#include "shim/app/doctor/service_user.h"
+#include "shim/app/machine/accounts.h"
 #include "shim/app/machine/bounded.h"
 #include "shim/base/plural.h"
 
@@ -14,7 +16,6 @@
 #include <grp.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,11 +37,13 @@ struct reading {
 static int try_to_read(void *context, int out_fd)
 {
 	const struct reading *reading = context;
-	const struct passwd *user = getpwuid(reading->uid);
+	const struct passwd *user = accounts_user(reading->uid);
+	gid_t groups[SERVICE_GROUPS_MAX];
 	int fd;
 
 	(void)out_fd;
-	if (reading->uid != geteuid() && user && !initgroups(user->pw_name, user->pw_gid) &&
+	if (reading->uid != geteuid() && user &&
+	    !setgroups((size_t)accounts_groups_of(user, groups, SERVICE_GROUPS_MAX), groups) &&
 	    !setgid(user->pw_gid) && setuid(reading->uid))
 		return EPERM;
 	fd = open(reading->path, O_RDONLY | O_CLOEXEC);
@@ -65,7 +68,7 @@ static bool is_readable(struct doctor *doctor, const char *option, const char *p
 	struct reading reading = {path, doctor->owner};
 	struct buffer none = BUFFER_INIT(0);
 	int error = bounded_run(READ_TIMEOUT_S, try_to_read, &reading, &none);
-	const struct passwd *user = getpwuid(doctor->owner);
+	const struct passwd *user = accounts_user(doctor->owner);
 	char *mend = NULL;
 
 	buffer_fini(&none);

@@ -2,6 +2,7 @@
 /* folder.c - whether the data folder is there, whose it is, and what is in it. */
 #include "shim/app/doctor/doctor.h"
 
+#include "shim/app/machine/accounts.h"
 #include "shim/base/small_file.h"
 #include "shim/snapshot/bolt_format.h"
 #include "shim/store/db/schema.h"
@@ -11,7 +12,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -125,7 +125,7 @@ static void look_at_database(struct doctor *doctor, const char *path)
 
 static const char *name_of(uid_t uid)
 {
-	const struct passwd *user = getpwuid(uid);
+	const struct passwd *user = accounts_user(uid);
 
 	return user ? user->pw_name : "an unnamed user";
 }
@@ -137,7 +137,7 @@ static void look_at_owner(struct doctor *doctor, const struct stat *folder, cons
 	char *mend = NULL;
 
 	if (!stat(database, &file) && file.st_uid != folder->st_uid) {
-		const struct passwd *owner = getpwuid(folder->st_uid);
+		const struct passwd *owner = accounts_user(folder->st_uid);
 		char chown[64];
 
 		if (owner)

@@ -6,6 +6,7 @@
 #include "shim/app/cli/verb.h"
 #include "shim/app/doctor/promotion_relay.h"
 #include "shim/app/doctor/report_pace.h"
+#include "shim/app/machine/accounts.h"
 #include "shim/app/runtime/join_proxy.h"
 #include "shim/app/runtime/recorded_findings.h"
 #include "shim/base/crc32c.h"
@@ -160,7 +161,8 @@ static enum err open_state_unprivileged(struct report_sender *sender)
 	snprintf(path, sizeof(path), "%s/sender", recorded_findings_directory());
 	(void)mkdir(path, 0700);
 	directory = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	if (directory >= 0 && !ownership_give_up_root(sender->data_dir, directory))
+	if (directory >= 0 &&
+	    !ownership_give_up_root(sender->data_dir, directory, accounts_user_named("kedge")))
 		e = problem_say(sender->problem, ERR_STORAGE,
 				"cannot give up root: %s. Run the command as the service user",
 				strerror(errno));

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/doctor/service_user.h"
 
+#include "shim/app/machine/accounts.h"
 #include "sync/object/object_json.h"
 
 #include <grp.h>
 #include <limits.h>
-#include <pwd.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -31,26 +31,25 @@ static void add_groups(struct service_user *user, const char *list)
 
 	snprintf(names, sizeof(names), "%s", list);
 	while ((name = strsep(&rest, " ")) && user->group_count < SERVICE_GROUPS_MAX) {
-		const struct group *group = name[0] ? getgrnam(name) : NULL;
+		gid_t gid;
 
-		if (group)
-			user->groups[user->group_count++] = group->gr_gid;
+		if (name[0] && accounts_group_named(name, &gid))
+			user->groups[user->group_count++] = gid;
 	}
 }
 
 struct service_user service_user_find(const json_t *unit, const char *data_dir)
 {
 	const char *name = object_json_text(unit, "User");
-	const struct passwd *entry = name[0] ? getpwnam(name) : NULL;
+	const struct passwd *entry = name[0] ? accounts_user_named(name) : NULL;
 	struct service_user user =
 		entry ? (struct service_user){.uid = entry->pw_uid, .gid = entry->pw_gid}
 		      : find_owner(data_dir);
-	int count = SERVICE_GROUPS_MAX;
 
 	if (!entry)
-		entry = getpwuid(user.uid);
-	if (entry && getgrouplist(entry->pw_name, entry->pw_gid, user.groups, &count) >= 0)
-		user.group_count = count;
+		entry = accounts_user(user.uid);
+	if (entry)
+		user.group_count = accounts_groups_of(entry, user.groups, SERVICE_GROUPS_MAX);
 	add_groups(&user, object_json_text(unit, "Group"));
 	add_groups(&user, object_json_text(unit, "SupplementaryGroups"));
 	return user;
