@@ -64,6 +64,7 @@ struct witness_config {
 	const char *data_dir;
 	const char *token_file;	  /* created if missing; NULL: any client may register a pair */
 	const char *metrics_urls; /* comma-separated http URLs, or NULL */
+	void (*on_ready)(void);	  /* called when the ports are open; may be NULL */
 };
 
 /* `kedge witness`: serves until the process ends. Returns only when it cannot start. */

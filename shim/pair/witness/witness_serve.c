@@ -294,6 +294,8 @@ static void run(struct witness_service *service, const struct witness_config *co
 			" to require a token");
 	log_info("ready to witness", LOG_STRING("listen", config->listen),
 		 LOG_STRING("data-dir", config->data_dir));
+	if (config->on_ready)
+		config->on_ready();
 	loop_join(service->loop);
 }
 
