@@ -62,6 +62,15 @@ $(OUT)/sync/kube/upgrade_definition.o: $(GEN)/sync/kube/upgrade.inc
 $(OUT)/sync/kube/site_definition.o: $(GEN)/sync/kube/site.inc
 $(OUT)/sync/fleet/records/placement_definition.o: $(GEN)/sync/fleet/records/placement.inc
 
+# The files that `kedge setup` installs.  The directory is a prerequisite, because a unit may have been removed.
+EMBEDDED := $(sort $(wildcard $(addprefix deploy/systemd/kedge*.,service socket timer path target sysusers tmpfiles)))
+EMBEDDED += deploy/kedge.yaml deploy/pod-access.yaml
+EMBEDDED_INC := $(GEN)/shim/app/config/embedded_files.inc
+$(EMBEDDED_INC): deploy/embed.sh deploy/systemd $(EMBEDDED) | have-dependencies
+	@mkdir -p $(@D)
+	@deploy/embed.sh $(EMBEDDED) > $@
+$(OUT)/shim/app/config/embedded_files.o: $(EMBEDDED_INC)
+
 # Style and script of the status page.
 PAGE_INC := $(GEN)/shim/app/status/page_css.inc $(GEN)/shim/app/status/page_js.inc
 $(GEN)/shim/app/status/page_%.inc: shim/app/status/page.% | have-dependencies

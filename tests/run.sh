@@ -63,6 +63,7 @@ part systemd_service tests/cli/service.py
 part systemd_sandbox tests/cli/unit.py
 part systemd_restarts tests/docs/pages/restarts.py
 part setup tests/cli/setup_command.py
+part self_install tests/cli/self_install.py
 part k3s_upkeep tests/cli/k3s_upkeep.py
 part makefile tests/deploy/makefile.sh
 part blocking_files tests/cli/hangs.py

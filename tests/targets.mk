@@ -151,7 +151,7 @@ tidy:
 lint: compile-db
 	@printf '%s\n' $(SRC) shim/app/main.c | xargs -P 2 -n 8 clang-tidy --quiet -p .
 
-compile-db: $(GEN_C) $(GEN)/build_id.h $(TEXTS) $(PAGE_INC)
+compile-db: $(GEN_C) $(GEN)/build_id.h $(TEXTS) $(PAGE_INC) $(EMBEDDED_INC)
 	@deploy/compile-db.sh "$(CC)" "$(COMPILE_FLAGS)" $(ALL_C) > compile_commands.json
 
 format:

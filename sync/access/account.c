@@ -84,7 +84,7 @@ bool access_account_from_secret(struct access_account *account, struct bytes sec
 	if (!secret.size)
 		return access_unavailable(
 			error,
-			"At the site, run `kubectl apply -f /usr/share/kedge/pod-access.yaml`",
+			"At the site, run `kedge setup show pod-access.yaml | kubectl apply -f -`",
 			"the site has no " SECRET);
 	result = object_json_decode(secret, NULL, &object);
 	if (result != OBJECT_JSON_OK)

@@ -25,7 +25,6 @@ HUB = "10.0.0.9:2390"
 PAIR = "k3s --virtual-ip 10.0.0.10"
 STAND_INS = r"""
 rm -rf /etc/rancher /var/lib/rancher /etc/keepalived /usr/sbin/keepalived /usr/{local/,}bin/kube-apiserver
-install -D deploy/pod-access.yaml /usr/share/kedge/pod-access.yaml
 for unit in k3s keepalived kedge-fleet; do
     printf '[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n' \
         >/etc/systemd/system/$unit.service

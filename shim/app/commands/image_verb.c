@@ -146,10 +146,9 @@ static enum err load_config(struct image_task *task)
 	bool is_valid;
 
 	if (access(SERVICE_CONFIG_FILE, R_OK) || chdir("/")) /* systemd starts the server in / */
-		return problem_say(
-			task->problem, ERR_MALFORMED,
-			"cannot read %s: %s. Install the package, and run the command as root",
-			SERVICE_CONFIG_FILE, strerror(errno));
+		return problem_say(task->problem, ERR_MALFORMED,
+				   "cannot read %s: %s. As root, run `kedge setup server` first",
+				   SERVICE_CONFIG_FILE, strerror(errno));
 	is_valid = config_load_file(&task->config, SERVICE_CONFIG_FILE, &findings) &&
 		   !findings.wrong_count && config_name_data_dir(&task->config);
 	findings_fini(&findings);

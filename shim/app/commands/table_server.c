@@ -132,7 +132,7 @@ const struct command other_commands[] = {
 		.name = "completion",
 		.argument = "bash|zsh|fish",
 		.summary = "Print a completion script for a shell",
-		.details = "The Debian package installs these scripts.",
+		.details = "The packages install these scripts.",
 		.examples = "source <(kedge completion bash)\n"
 			    "kedge completion fish >~/.config/fish/completions/kedge.fish",
 		.run = completion_run,

@@ -2,6 +2,7 @@
 /* table_setup.c - commands that configure a whole machine. */
 #include "shim/app/commands/command.h"
 
+#include "shim/app/machine/program_path.h"
 #include "shim/app/setup/setup.h"
 #include "shim/app/upgrade/upgrade.h"
 #include "shim/app/upkeep/upkeep.h"
@@ -10,8 +11,9 @@
 const struct command setup_commands[] = {
 	{
 		.name = "setup",
-		.summary = "Configure this machine as a hub, or as the datastore of k3s",
-		.details = "Run these commands as root, after you have installed the package. They "
+		.summary = "Install kedge as a server, hub, witness or datastore of k3s",
+		.details = "Run these commands as root. Without a package, they first install or "
+			   "upgrade this program, its user, its units and its configuration. They "
 			   "write drop-in files, never overwrite a file that you wrote or edited, "
 			   "and restart the services whose settings have changed. They restart k3s "
 			   "only if it uses an address that the machine no longer has. "
@@ -20,8 +22,8 @@ const struct command setup_commands[] = {
 	{
 		.name = "setup hub",
 		.summary = "Make this machine a hub, and start its fleet API server",
-		.details =
-			"The fleet API server needs kube-apiserver in /usr/local/bin or /usr/bin.",
+		.details = "The fleet API server needs kube-apiserver in "
+			   "/usr/bin, " PROGRAM_DIRECTORIES ".",
 		.examples = "kedge setup hub --address hub.example.com:2390",
 		.flags = FLAGS(
 			FLAG("--address", "HOST:PORT",
@@ -121,6 +123,42 @@ const struct command setup_commands[] = {
 			DRY_RUN),
 		.traits = REPORTS,
 		.run = setup_k3s_run,
+	},
+	{
+		.name = "setup server",
+		.summary = "Install or upgrade this program, and start the server",
+		.details = "The command keeps the configuration, so it also upgrades a hub or a "
+			   "site. It fails if a service does not start again.",
+		.examples = "kedge setup server",
+		.flags = FLAGS(DRY_RUN),
+		.traits = REPORTS,
+		.run = setup_server_run,
+	},
+	{
+		.name = "setup witness",
+		.summary = "Install or upgrade this program, and start a witness",
+		.examples = "kedge setup witness",
+		.flags = FLAGS(DRY_RUN),
+		.traits = REPORTS,
+		.run = setup_witness_run,
+	},
+	{
+		.name = "setup remove",
+		.summary = "Remove the program and the units that a set-up has installed",
+		.details = "The data and the configuration stay. The services stop, unless a "
+			   "package of kedge has been installed, which then takes them over.",
+		.examples = "kedge setup remove --dry-run",
+		.flags = FLAGS(DRY_RUN),
+		.traits = REPORTS,
+		.run = setup_remove_run,
+	},
+	{
+		.name = "setup show",
+		.argument = "[NAME]",
+		.summary = "Print a built-in unit or default file, or list their names",
+		.examples = "kedge setup show kedge.yaml",
+		.traits = REPORTS,
+		.run = setup_show_run,
 	},
 	{
 		.name = "k3s",

@@ -70,7 +70,7 @@ bool config_load(struct config *config, int arg_count, char *const *args, char *
 /* What the file says, without a look at what goes together.  False: it could not be read. */
 bool config_load_file(struct config *config, const char *path, struct findings *findings);
 /* The same, as if the drop-in file `planned_path` had this text.  If `path` is NULL, only that text
- * is read.  The configuration keeps a pointer to `planned_path`. */
+ * is read.  A missing file counts as the default kedge.yaml.  `planned_path` must stay valid. */
 bool config_load_planned(struct config *config, const char *path, const char *planned_path,
 			 struct bytes text, struct findings *findings);
 /* After that: the default, where it names no data folder.  False: out of memory. */

@@ -2,9 +2,11 @@
 /* config_file.c - the configuration file as bytes: YAML, or variables as systemd reads them. */
 #include "shim/app/config/config_internal.h"
 
+#include "shim/app/config/embedded_files.h"
 #include "shim/base/buffer.h"
 #include "shim/base/input.h"
 #include "shim/base/small_file.h"
+#include "shim/base/user_path.h"
 #include "shim/base/yaml_text.h"
 
 #include <errno.h>
@@ -111,5 +113,9 @@ bool config_load_planned(struct config *config, const char *path, const char *pl
 	config->file = strdup(path);
 	if (!config->file)
 		return cannot_read(path, ENOMEM, findings);
+	if (planned_path && !user_path_exists(path))
+		return config_read_yaml(config, bytes_of_string(embedded_file_text("kedge.yaml")),
+					findings) &&
+		       read_drop_ins(config, planned, findings);
 	return read_file(config, path, findings) && read_drop_ins(config, planned, findings);
 }

@@ -14,7 +14,7 @@
 #include <net/if.h>
 #include <netinet/in.h>
 
-#define K3S_NETWORK_COMMAND "/usr/bin/kedge k3s network"
+#define K3S_NETWORK_COMMAND "/kedge k3s network" /* follows the directory of the program */
 /* That command records the address here, as node-ip.  systemd removes the file when k3s stops. */
 #define K3S_RUNNING_ADDRESS "/run/kedge-k3s/address.yaml"
 

@@ -11,7 +11,7 @@
 #include "shim/app/machine/k3s.h"
 
 #define K3S_UNIT_DROP_IN "/etc/systemd/system/k3s.service.d/50-kedge.conf"
-#define K3S_GUARD_COMMAND "/usr/bin/kedge k3s prepare"
+#define K3S_GUARD_COMMAND "/kedge k3s prepare" /* follows the directory of the program */
 /* A copy of K3S_CONFIG_DROP_IN.  kedge looks after k3s only while this file exists. */
 #define K3S_GUARD_FILE "/etc/kedge/k3s.yaml"
 /* Only this exit status of `kedge k3s prepare` keeps k3s from starting. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/setup/k3s_config.h"
 
+#include "shim/app/config/embedded_files.h"
 #include "shim/app/doctor/k3s_node.h"
 #include "shim/app/doctor/survey.h"
 #include "shim/app/setup/k3s_network.h"
@@ -8,11 +9,9 @@
 #include "shim/base/small_file.h"
 #include "shim/base/user_path.h"
 
-#include <errno.h>
 #include <string.h>
 
 #define DROP_IN "/etc/rancher/k3s/config.yaml.d/50-kedge.yaml"
-#define POD_ACCESS_MANIFEST "/usr/share/kedge/pod-access.yaml"
 #define MIGRATE "Move the data to kedge first, as " SETUP_MANUAL "how-to/migrate.md describes"
 
 /* A kubelet renews its Lease every 10 s, so a node survives a datastore outage of GRACE_S - 10. */
@@ -52,7 +51,7 @@ bool k3s_config_plan(const struct setup *setup, struct machine_plan *plan)
 	if (!url || setup->config.cert_dir[0] != '/' || strchr(setup->config.cert_dir, '\''))
 		return setup_fail(SERVICE_CONFIG_FILE
 				  " needs an absolute cert-dir and an https URL in "
-				  "advertise-client-urls, as in /usr/share/kedge/kedge.yaml");
+				  "advertise-client-urls, as in `kedge setup show kedge.yaml`");
 	snprintf(plan->endpoint, sizeof(plan->endpoint), "%.*s", (int)strcspn(url, ", "), url);
 	plan->k3s = k3s_server_of("k3s");
 	k3s_node_name(plan->node_name);
@@ -137,23 +136,19 @@ static void describe_no_elections(struct setup *setup, struct managed_file *file
 }
 
 /* k3s applies the files in its directory of manifests. */
-static bool describe_pod_access(const struct machine_plan *plan, struct managed_files *files)
+static void describe_pod_access(const struct machine_plan *plan, struct managed_files *files)
 {
-	char path[K3S_PATH_BYTES], text[MANAGED_FILE_BYTES_MAX];
+	char path[K3S_PATH_BYTES];
 	struct managed_file *file;
 
 	snprintf(path, sizeof(path), "%s/server/manifests/kedge-pod-access.yaml",
 		 plan->k3s.data_dir);
 	file = managed_files_add(files, path, NULL);
-	if (!plan->options.pod_access)
-		return true;
-	if (small_file_read(POD_ACCESS_MANIFEST, text, sizeof(text)) < 0)
-		return setup_fail("cannot read " POD_ACCESS_MANIFEST ": %s", strerror(errno));
-	managed_file_print(file, "%s", text);
-	return true;
+	if (plan->options.pod_access)
+		managed_file_print(file, "%s", embedded_file_text("pod-access.yaml"));
 }
 
-static void describe_unit(struct managed_file *unit)
+static void describe_unit(const char *directory, struct managed_file *unit)
 {
 	managed_file_print(
 		unit,
@@ -161,15 +156,15 @@ static void describe_unit(struct managed_file *unit)
 		"Wants=kedge.service\n\n"
 		"[Service]\n"
 		"# Only a refusal stops k3s. A missing, older or broken kedge does not.\n"
-		"ExecStartPre=/bin/sh -c '/usr/bin/timeout -k 5 60 " K3S_GUARD_COMMAND
+		"ExecStartPre=/bin/sh -c '/usr/bin/timeout -k 5 60 %s" K3S_GUARD_COMMAND
 		"; [ $$? != %d ]'\n"
-		"ExecStartPost=-/usr/bin/timeout -k 5 60 /usr/bin/kedge k3s save\n"
+		"ExecStartPost=-/usr/bin/timeout -k 5 60 %s/kedge k3s save\n"
 		"# The copy tells kedge with which settings k3s is running.\n"
 		"RuntimeDirectory=kedge-k3s\n"
 		"ExecStartPre=-/bin/cp " DROP_IN " " K3S_RUNNING_COPY "\n"
 		"# k3s does not flush new key files, and a power cut could leave them empty.\n"
 		"ExecStartPost=-/bin/sync\n",
-		K3S_GUARD_REFUSES);
+		directory, K3S_GUARD_REFUSES, directory);
 }
 
 bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
@@ -179,7 +174,7 @@ bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 	struct managed_file *file = managed_files_add(files, DROP_IN, NULL);
 	const char *tls = setup->config.cert_dir;
 
-	describe_unit(unit);
+	describe_unit(setup->installation.program_directory, unit);
 	managed_file_print(file,
 			   "datastore-endpoint: '%s'\n"
 			   "datastore-cafile: '%s/ca.crt'\n"
@@ -190,7 +185,7 @@ bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 		managed_file_print(file, K3S_KUBELET_ADDRESS_SETTING "\n");
 	if (plan->uses_token_file)
 		managed_file_print(file, "token-file: " K3S_TOKEN_FILE "\n");
-	if (!k3s_network_describe(plan, file, unit))
+	if (!k3s_network_describe(setup, plan, file, unit))
 		return false;
 	if (plan->options.virtual_ip)
 		describe_pair(setup, file);
@@ -198,7 +193,8 @@ bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 		describe_no_elections(setup, file, unit);
 	managed_file_print(managed_files_add(files, K3S_GUARD_FILE, NULL), "%.*s",
 			   (int)file->text.size, (const char *)buffer_bytes(&file->text).data);
-	return describe_pod_access(plan, files);
+	describe_pod_access(plan, files);
+	return true;
 }
 
 bool k3s_enable_renewal(struct setup *setup)

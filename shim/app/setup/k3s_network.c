@@ -19,16 +19,17 @@ static bool check_node_ip(const struct machine_plan *plan, char *address)
 			  address, plan->ip.own_address);
 }
 
-bool k3s_network_describe(const struct machine_plan *plan, struct managed_file *file,
-			  struct managed_file *unit)
+bool k3s_network_describe(const struct setup *setup, const struct machine_plan *plan,
+			  struct managed_file *file, struct managed_file *unit)
 {
 	char value[HOST_VALUE_BYTES];
 
-	managed_file_print(unit, "# These commands let k3s start without a default route.\n"
-				 "ExecStartPre=" REMOVE_OFFLINE_DROP_IN
-				 "ExecStartPre=-" K3S_NETWORK_COMMAND "\n"
-				 "ExecStartPost=" REMOVE_OFFLINE_DROP_IN
-				 "ExecStopPost=" REMOVE_OFFLINE_DROP_IN);
+	managed_file_print(
+		unit,
+		"# These commands let k3s start without a default route.\n"
+		"ExecStartPre=" REMOVE_OFFLINE_DROP_IN "ExecStartPre=-%s" K3S_NETWORK_COMMAND "\n"
+		"ExecStartPost=" REMOVE_OFFLINE_DROP_IN "ExecStopPost=" REMOVE_OFFLINE_DROP_IN,
+		setup->installation.program_directory);
 	if (!plan->options.virtual_ip)
 		return true;
 	/* k3s must choose neither the virtual IP nor the interface of a modem. */

@@ -8,8 +8,8 @@
 #include "shim/app/setup/machine_plan.h"
 
 /* Appends to the drop-in file of k3s, and to the section [Service] of its unit. */
-bool k3s_network_describe(const struct machine_plan *plan, struct managed_file *file,
-			  struct managed_file *unit);
+bool k3s_network_describe(const struct setup *setup, const struct machine_plan *plan,
+			  struct managed_file *file, struct managed_file *unit);
 /* Restarts k3s if it runs with an address that the machine does not have. */
 bool k3s_network_apply(struct setup *setup);
 

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/setup/programs.h"
 
+#include "shim/app/machine/bounded.h"
 #include "shim/app/machine/systemctl.h"
 #include "shim/app/setup/unit_restart.h"
 #include "shim/base/clock.h"
 #include "shim/base/small_file.h"
+#include "shim/base/user_path.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +18,7 @@
 
 #define POLL_US (250 * 1000)
 #define DEFAULT_TIMEOUT "2m"
+#define TOOL_TIMEOUT_S 300
 #define ERRORS_BYTES 4096
 #define NOTE_PATH_BYTES 64
 
@@ -43,6 +46,19 @@ static bool run_self(const char *const *words, const int streams[3])
 	return !WEXITSTATUS(status);
 }
 
+bool tool_run(const struct setup *setup, const char *const *words)
+{
+	struct buffer output = BUFFER_INIT(ERRORS_BYTES);
+	const int status = setup->is_dry_run ? 0 : bounded_command(TOOL_TIMEOUT_S, words, &output);
+
+	if (status)
+		setup_fail("%s %s", words[0], status == 127 ? "is not installed" : "has failed");
+	if (status && output.size)
+		fwrite(buffer_bytes(&output).data, 1, output.size, stderr);
+	buffer_fini(&output);
+	return !status;
+}
+
 /* --- kedge ------------------------------------------------------------------------------------ */
 
 static bool run_reworded(const char *const *words, const int streams[3],
@@ -68,7 +84,8 @@ static bool run_kedge(const struct setup *setup, const struct kedge_step *step, 
 {
 	const int input = memfd_create("input", MFD_CLOEXEC);
 	const int streams[3] = {input, output, step->hides_errors ? -1 : STDERR_FILENO};
-	const char *words[2 * STEP_WORDS_MAX] = {"kedge"};
+	const char *words[3 * STEP_WORDS_MAX] = {"kedge"};
+	const bool has_config = user_path_exists(SERVICE_CONFIG_FILE);
 	bool ok;
 	size_t count = 1;
 
@@ -80,7 +97,8 @@ static bool run_kedge(const struct setup *setup, const struct kedge_step *step, 
 			words[count++] = invocation_text(setup->call, *flag);
 		}
 	}
-	words[count++] = "--config-file=" SERVICE_CONFIG_FILE;
+	words[count++] = has_config ? "--config-file" : "--data-dir";
+	words[count++] = has_config ? SERVICE_CONFIG_FILE : setup->config.data_dir;
 	words[count] = output < 0 ? "--output=text" : "--output=json";
 	if (input < 0 ||
 	    (step->input.size && pwrite(input, step->input.data, step->input.size, 0) < 0))
@@ -161,15 +179,23 @@ static bool change_unit(const struct setup *setup, const char *verb, const char 
 
 const char *unit_obstacle(const char *unit)
 {
-	static const char *const roots[] = {"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"};
+	static const char *const roots[] = {
+		LOCAL_UNITS,
+		ATTACHED_UNITS,
+		"/run/systemd/system",
+		"/usr/local/lib/systemd/system",
+		"/usr/lib/systemd/system",
+		"/lib/systemd/system",
+	};
 	char path[PATH_MAX], target[PATH_MAX];
 
 	for (size_t i = 0; i < sizeof(roots) / sizeof(*roots); i++) {
-		snprintf(path, sizeof(path), "%s/systemd/system/%s", roots[i], unit);
+		snprintf(path, sizeof(path), "%s/%s", roots[i], unit);
 		if (realpath(path, target))
 			return strcmp(target, "/dev/null") ? NULL : "masked";
 	}
-	return "not installed";
+	/* A dry run has not written the units. */
+	return installation_is_foreign() ? "not installed" : NULL;
 }
 
 bool unit_is_active(const struct setup *setup, const char *unit)
@@ -206,9 +232,26 @@ static bool apply_note(const struct setup *setup, const char *verb, const char *
 
 	if (!change_unit(setup, verb, unit))
 		return false;
+	json_object_del(setup->changed_units, unit);
 	if (!setup->is_dry_run)
 		unlink(note_path(unit, path));
 	return true;
+}
+
+bool unit_enable(struct setup *setup, const char *unit)
+{
+	if (query_unit("is-enabled", unit))
+		return true;
+	setup_say(setup, SETUP_CHANGES, "Enable %s%s.", unit, strchr(unit, '.') ? "" : ".service");
+	return change_unit(setup, "enable", unit);
+}
+
+bool unit_refresh(struct setup *setup, const char *unit)
+{
+	if (!setup->has_systemd || !has_note(setup, unit))
+		return true;
+	setup_say(setup, SETUP_CHANGES, "Restart %s%s.", unit, strchr(unit, '.') ? "" : ".service");
+	return apply_note(setup, strchr(unit, '*') ? "try-restart" : "restart", unit);
 }
 
 bool unit_bring_up(struct setup *setup, const char *unit)
@@ -216,11 +259,8 @@ bool unit_bring_up(struct setup *setup, const char *unit)
 	const char *type = strchr(unit, '.') ? "" : ".service";
 	bool is_active = unit_is_active(setup, unit);
 
-	if (!query_unit("is-enabled", unit)) {
-		setup_say(setup, SETUP_CHANGES, "Enable %s%s.", unit, type);
-		if (!change_unit(setup, "enable", unit))
-			return false;
-	}
+	if (!unit_enable(setup, unit))
+		return false;
 	if (!setup->has_systemd || (is_active && !has_note(setup, unit)))
 		return true;
 	setup_say(setup, SETUP_CHANGES, "%s %s%s.", is_active ? "Restart" : "Start", unit, type);

@@ -9,6 +9,9 @@
 
 #define STEP_WORDS_MAX 8
 
+/* Runs a program of the system, except in a dry run.  `words` ends with NULL. */
+bool tool_run(const struct setup *setup, const char *const *words);
+
 /* An error of a command whose own advice does not fit a set-up. */
 struct step_error {
 	const char *part;
@@ -42,6 +45,9 @@ bool unit_is_active(const struct setup *setup, const char *unit);
 /* Call this before a change that a unit reads only at its start.  The note outlives an interrupted
  * run, but not a reboot, which restarts the unit anyway. */
 bool unit_note_change(struct setup *setup, const char *unit);
+bool unit_enable(struct setup *setup, const char *unit);
+/* Restarts the unit, or the running ones that match a pattern, if a change was noted. */
+bool unit_refresh(struct setup *setup, const char *unit);
 /* Enables the unit, and restarts it if it is not running or a change was noted. */
 bool unit_bring_up(struct setup *setup, const char *unit);
 /* Stops and disables the unit if a change was noted. */

@@ -111,10 +111,13 @@ static int print_report(const struct setup *setup)
 
 /* --- the machine ------------------------------------------------------------------------------ */
 
+/* No drop-in file is planned, but the main file may not be installed yet. */
 static bool load_config(struct config *config)
 {
 	struct findings findings = {0};
-	bool ok = config_init(config) && config_load_file(config, SERVICE_CONFIG_FILE, &findings) &&
+	bool ok = config_init(config) &&
+		  config_load_planned(config, SERVICE_CONFIG_FILE, "", (struct bytes){0},
+				      &findings) &&
 		  !findings.wrong_count;
 
 	findings_fini(&findings);
@@ -141,7 +144,7 @@ static bool load_site(struct setup *setup)
 	return true;
 }
 
-bool setup_begin(struct setup *setup, const struct invocation *call)
+bool setup_begin_without_server(struct setup *setup, const struct invocation *call)
 {
 	*setup = (struct setup){
 		.call = call,
@@ -155,13 +158,18 @@ bool setup_begin(struct setup *setup, const struct invocation *call)
 		return setup_fail("this command must run as root");
 	log_set_level(LOG_ERROR);
 	umask(022); /* The service has to read its drop-in file. */
-	setup->lock_fd = open(SERVICE_CONFIG_FILE, O_RDONLY | O_CLOEXEC);
+	setup->lock_fd = open("/etc", O_RDONLY | O_CLOEXEC);
 	if (setup->lock_fd < 0)
-		return setup_fail(SERVICE_CONFIG_FILE ": %s. Install the kedge package first",
-				  strerror(errno));
+		return setup_fail("cannot open /etc: %s", strerror(errno));
 	if (flock(setup->lock_fd, LOCK_EX | LOCK_NB))
 		return setup_fail("another set-up command is running. Wait until it has ended");
-	return load_config(&setup->config) && load_site(setup);
+	return installation_find(&setup->installation);
+}
+
+bool setup_begin(struct setup *setup, const struct invocation *call)
+{
+	return setup_begin_without_server(setup, call) && load_config(&setup->config) &&
+	       load_site(setup);
 }
 
 int setup_end(struct setup *setup, bool ok)
@@ -175,6 +183,7 @@ int setup_end(struct setup *setup, bool ok)
 		json_decref(setup->lists[list]);
 	json_decref(setup->token);
 	json_decref(setup->changed_units);
+	installation_fini(&setup->installation);
 	config_fini(&setup->config);
 	if (setup->lock_fd >= 0)
 		close(setup->lock_fd);

@@ -12,12 +12,13 @@
 #include "shim/app/cli/invocation.h"
 #include "shim/app/cli/location.h"
 #include "shim/app/config/config.h"
+#include "shim/app/setup/installation.h"
 #include "sync/enrol/name.h"
 
 #include <jansson.h>
 
 #define SETUP_DROP_IN SERVICE_CONFIG_FILE ".d/50-setup.yaml"
-#define SETUP_MANUAL "/usr/share/doc/kedge/docs/"
+#define SETUP_MANUAL "the manual's "
 
 enum setup_list {
 	SETUP_CHANGES, /* in the imperative, so that the same words fit a dry run */
@@ -29,6 +30,7 @@ enum setup_list {
 struct setup {
 	const struct invocation *call;
 	struct config config; /* of the service, before this run */
+	struct installation installation;
 	bool is_dry_run;
 	bool has_systemd;		       /* false while an image is built in a chroot */
 	char site[ENROL_NAME_BYTES_MAX + 1];   /* "": the machine has not joined a hub */
@@ -40,6 +42,8 @@ struct setup {
 	json_t *token; /* for the other machine of a pair, or NULL */
 };
 
+/* Does not load the configuration, for commands that must work without a valid one. */
+bool setup_begin_without_server(struct setup *setup, const struct invocation *call);
 bool setup_begin(struct setup *setup, const struct invocation *call);
 /* Prints the report of a successful run, and returns the exit status. */
 int setup_end(struct setup *setup, bool ok);
@@ -49,6 +53,10 @@ void setup_say(struct setup *setup, enum setup_list list, const char *format, ..
 /* Prints the cause and the remedy, and returns false. */
 bool setup_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
+int setup_server_run(const struct invocation *call);
+int setup_witness_run(const struct invocation *call);
+int setup_remove_run(const struct invocation *call);
+int setup_show_run(const struct invocation *call);
 int setup_hub_run(const struct invocation *call);
 int setup_k3s_run(const struct invocation *call);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* setup_hub.c - `kedge setup hub`: makes the service a hub, and starts the fleet API server. */
 #include "shim/app/machine/host_settings.h"
+#include "shim/app/machine/program_path.h"
 #include "shim/app/setup/managed_files.h"
 #include "shim/app/setup/nightly_snapshots.h"
 #include "shim/app/setup/programs.h"
@@ -24,13 +25,14 @@
 
 static bool check_machine(const struct setup *setup)
 {
+	char path[PATH_MAX];
+
 	if (setup->site[0] || user_path_exists(SITE_OPTIONS_FILE))
 		return setup_fail("this machine is set up as a site, so it cannot be a hub");
-	if (!access("/usr/local/bin/kube-apiserver", X_OK) ||
-	    !access("/usr/bin/kube-apiserver", X_OK))
+	if (program_path_find("kube-apiserver", path))
 		return true;
-	setup_fail("the fleet API server needs kube-apiserver in /usr/local/bin or /usr/bin. "
-		   "Install the official binary:");
+	setup_fail("the fleet API server needs kube-apiserver in /usr/bin, " PROGRAM_DIRECTORIES
+		   ". Install the official binary:");
 	apiserver_binary_print_download(0);
 	return false;
 }
@@ -155,9 +157,10 @@ int setup_hub_run(const struct invocation *call)
 
 	if (ok)
 		nightly_snapshots_describe(&setup, &files);
-	ok = ok && managed_files_check(&files) && managed_files_write(&setup, &files) &&
-	     units_reload(&setup) && unit_bring_up(&setup, "kedge") &&
-	     nightly_snapshots_enable(&setup) && unit_bring_up(&setup, "kedge-fleet");
+	ok = ok && managed_files_check(&files) && installation_apply_server(&setup) &&
+	     managed_files_write(&setup, &files) && units_reload(&setup) &&
+	     unit_bring_up(&setup, "kedge") && nightly_snapshots_enable(&setup) &&
+	     unit_bring_up(&setup, "kedge-fleet") && installation_finish(&setup);
 	if (ok) {
 		setup_say(&setup, SETUP_NEXT_STEPS,
 			  "For each site, run `kedge site add NAME --address %s` here. Then run "

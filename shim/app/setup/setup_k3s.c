@@ -24,7 +24,7 @@ static const struct step_error used_token = {
 	"see " SETUP_MANUAL "how-to/recover-a-machine.md",
 };
 
-static bool join_hub(struct setup *setup, const struct machine_plan *plan)
+static bool install_and_join(struct setup *setup, const struct machine_plan *plan)
 {
 	struct kedge_step join = {
 		.words = {"join", "-", "--dry-run"},
@@ -35,10 +35,12 @@ static bool join_hub(struct setup *setup, const struct machine_plan *plan)
 	json_t *preview;
 
 	if (!plan->hub_token.size || setup->site[0])
-		return true;
+		return installation_apply_server(setup);
 	preview = kedge_step_output(setup, &join);
-	if (!preview)
+	if (!preview || !installation_apply_server(setup)) {
+		json_decref(preview);
 		return false;
+	}
 	setup_say(setup, SETUP_CHANGES, "Join the hub at %s as the site %s.",
 		  object_json_text(preview, "hub"), object_json_text(preview, "site"));
 	json_decref(preview);
@@ -148,12 +150,12 @@ static bool settle_lost_settings(struct setup *setup, const struct machine_plan 
 	return true;
 }
 
-/* The hub comes first, so that a refused token leaves no file behind.  A pair is created after the
+/* The hub comes first, so that a refused token changes no setting.  A pair is created after the
  * files have been written, because they may turn the leader elections of k3s on. */
 static bool apply(struct setup *setup, const struct machine_plan *plan,
 		  const struct managed_files *files)
 {
-	return join_hub(setup, plan) && pair_steps_join(setup, plan) &&
+	return install_and_join(setup, plan) && pair_steps_join(setup, plan) &&
 	       k3s_token_write(setup, plan) && settle_lost_settings(setup, plan) &&
 	       make_server_directory(setup, plan) && result_note_stale_server(setup) &&
 	       upgrade_consent_prepare(setup, &plan->upgrades) &&
@@ -192,7 +194,7 @@ int setup_k3s_run(const struct invocation *call)
 	struct machine_plan plan = {0};
 	struct setup setup;
 	bool ok = setup_begin(&setup, call) && prepare(&setup, &plan, &files) &&
-		  apply(&setup, &plan, &files);
+		  apply(&setup, &plan, &files) && installation_finish(&setup);
 
 	if (ok)
 		say_next_steps(&setup, &plan, &files);

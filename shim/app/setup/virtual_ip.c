@@ -74,7 +74,8 @@ bool virtual_ip_locate(const char *address, int router_id, struct virtual_ip *ip
 		ip->router_id = (unsigned)router_id;
 	if (access("/usr/sbin/keepalived", X_OK) || access(CURL, X_OK))
 		return setup_fail("a pair needs keepalived and curl for its virtual IP. Run "
-				  "`apt-get install keepalived curl`");
+				  "`apt-get install keepalived curl`, do the same with dnf or "
+				  "zypper, or add them to the system's image");
 	return true;
 }
 

@@ -3,6 +3,7 @@
 
 #include "shim/app/cli/verb.h"
 #include "shim/app/client/hub_client.h"
+#include "shim/app/machine/program_path.h"
 #include "shim/app/twin/child.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
@@ -85,6 +86,7 @@ void apiserver_binary_advise(int minor)
 
 void apiserver_binary_print_download(int minor)
 {
+	const char *directory = program_path_choose();
 	struct utsname machine = {0};
 	char name[32] = "kube-apiserver", release[32] = "stable";
 
@@ -96,12 +98,12 @@ void apiserver_binary_print_download(int minor)
 	fprintf(stderr,
 		"    version=$(curl -fsSL https://dl.k8s.io/release/%s.txt)\n"
 		"    curl -fLo %s https://dl.k8s.io/release/$version/bin/linux/%s/kube-apiserver\n"
-		"    sudo install %s /usr/local/bin/\n",
+		"    sudo install -D -t %s %s\n",
 		release, name,
 		!strcmp(machine.machine, "x86_64")    ? "amd64"
 		: !strcmp(machine.machine, "aarch64") ? "arm64"
 						      : machine.machine,
-		name);
+		directory ? directory : "/usr/local/bin", name);
 }
 
 static int locate(const struct invocation *call, int wanted_minor, char path[PATH_MAX])
@@ -115,7 +117,8 @@ static int locate(const struct invocation *call, int wanted_minor, char path[PAT
 		return child_find(given, path) ? EXIT_OK
 					       : verb_cannot(strerror(errno), "run %s", given);
 	snprintf(name, sizeof(name), "kube-apiserver-1.%d", wanted_minor);
-	if (child_find(name, path) || child_find("kube-apiserver", path))
+	if (child_find(name, path) || program_path_find(name, path) ||
+	    child_find("kube-apiserver", path) || program_path_find("kube-apiserver", path))
 		return EXIT_OK;
 	plain_line(stderr, "kedge: cannot start an API server: kube-apiserver is not in $PATH.");
 	apiserver_binary_advise(wanted_minor);

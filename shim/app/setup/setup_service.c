@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* setup_service.c - `kedge setup server`, `witness`, `remove` and `show`. */
+#include "shim/app/cli/verb.h"
+#include "shim/app/config/embedded_files.h"
+#include "shim/app/setup/programs.h"
+
+/* These commands upgrade kedge, so they must not succeed while another program keeps running. */
+static bool check_program(const struct installation *installation)
+{
+	return !installation->is_foreign || installation->has_program ||
+	       setup_fail("another copy of kedge is installed. If it is from a package, use the "
+			  "package manager. If you have copied its units to " LOCAL_UNITS
+			  ", delete those files and repeat the command");
+}
+
+int setup_server_run(const struct invocation *call)
+{
+	struct setup setup;
+	const bool ok = setup_begin(&setup, call) && check_program(&setup.installation) &&
+			installation_apply_server(&setup) && unit_bring_up(&setup, "kedge") &&
+			installation_finish(&setup);
+
+	return setup_end(&setup, ok);
+}
+
+int setup_witness_run(const struct invocation *call)
+{
+	struct setup setup;
+	const bool ok = setup_begin_without_server(&setup, call) &&
+			check_program(&setup.installation) &&
+			installation_apply(&setup, "kedge-witness.service") &&
+			unit_bring_up(&setup, "kedge-witness") && installation_finish(&setup);
+
+	if (ok)
+		setup_say(&setup, SETUP_NEXT_STEPS,
+			  "Copy /var/lib/kedge-witness/token to the first machine of each pair, "
+			  "which needs it for --witness-token-file.");
+	return setup_end(&setup, ok);
+}
+
+int setup_remove_run(const struct invocation *call)
+{
+	struct setup setup;
+	bool ok = setup_begin_without_server(&setup, call);
+
+	if (ok && !setup.installation.has_record) {
+		verb_cannot("it has not installed itself on this machine. To remove a package, use "
+			    "the package manager",
+			    "remove kedge");
+		ok = false;
+	}
+	ok = ok && installation_remove(&setup) &&
+	     (!setup.installation.is_foreign || installation_finish(&setup));
+	if (ok && !setup.installation.is_foreign)
+		setup_say(&setup, SETUP_CHOICES,
+			  "The data, /etc/kedge, the user kedge and the settings of k3s and "
+			  "keepalived stay. A Kubernetes that uses this server has no datastore "
+			  "until you repeat the set-up.");
+	return setup_end(&setup, ok);
+}
+
+int setup_show_run(const struct invocation *call)
+{
+	const char *text = call->argument ? embedded_file_text(call->argument) : NULL;
+	struct out out;
+
+	if (text && !text[0])
+		return verb_cannot(
+			"there is no such file. To list the files, run `kedge setup show`",
+			"show %s", call->argument);
+	out_init(&out);
+	for (const struct embedded_file *file = embedded_files; file->name; file++) {
+		if (text && file->text != text)
+			continue;
+		if (call->format != OUTPUT_TEXT)
+			out_json(&out, file->name, json_string(file->text));
+		else if (text)
+			fputs(text, stdout);
+		else
+			puts(file->name);
+	}
+	return verb_print(call, &out);
+}
