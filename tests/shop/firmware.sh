@@ -103,6 +103,7 @@ umask 022
 connect
 mount_disk
 [ ! -f "$dir/data.img" ] || mount_data_disk
+[ ! -e "$dir/read-only-usr" ] || mount --bind -o ro "$root/usr" "$root/usr"
 mount_devices
 mount_proc
 mount_cgroups

@@ -15,7 +15,7 @@ on() {
 	# Until the firmware has finished, the machine still sees the host's files.
 	[ -e "/proc/$(<"$work/machines/$1/pid")/root/run/is-test-machine" ] || { echo "$1 has not booted" >&2 && return 126; }
 	nsenter --target "$(cat "$work/machines/$1/pid")" --all env -i -C /root HOME=/root LANG=C.UTF-8 \
-		PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "${@:2}"
+		PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin "${@:2}"
 }
 
 register_machine() {
@@ -23,6 +23,7 @@ register_machine() {
 	mkdir -p "$work/machines" && mkdir "$dir" "$dir/mnt" && echo "$2" >"$dir/address" && echo "${3:-$1}" >"$dir/hostname" ||
 		return
 	[ "${PULL:-}" = 1 ] || touch "$dir/preloaded"
+	[ "${READ_ONLY_USR:-}" != 1 ] || touch "$dir/read-only-usr"
 	is_in_shop "$1" || return 0
 	[ "${DHCP:-}" != 1 ] || touch "$dir/dhcp"
 	[ "${FIREWALL:-}" != 1 ] || "$here/firewall.py" "$root/docs/reference/ports.md" "$1" >"$dir/firewall.nft"
@@ -32,6 +33,7 @@ create_disk() { truncate -s 20G "$1" && mkfs.ext4 -q -b 4096 -J size=64 -N 65536
 
 # create NAME ADDRESS [HOSTNAME] : a machine with a bare Debian. NAME has at most 13 characters.
 # With DATA_DISK=1, the datastore gets a disk of its own for measurements. Power cuts and clones ignore that disk.
+# With READ_ONLY_USR=1, /usr and /usr/local are read-only.
 create() {
 	register_machine "$@" && create_disk "$work/machines/$1/disk.img" || return
 	[ "${DATA_DISK:-}" != 1 ] || create_disk "$work/machines/$1/data.img"

@@ -20,10 +20,12 @@ run_step() {
 	return $status
 }
 
-run_page() { # PAGE
+# run_page PAGE : with ALTERNATIVES=1, it runs the alternative of each step that has one.
+run_page() {
 	local number name
 	verify "$1 has numbered steps" read_steps "$1" || return
 	while read -r number name; do
+		[[ ${ALTERNATIVES:-} != 1 || ! -f $work/$number-alternative.sh ]] || number+=-alternative
 		verify "step $number on $name" run_step "$number" "$name" || return
 	done <"$work/steps"
 }
