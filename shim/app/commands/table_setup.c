@@ -208,6 +208,15 @@ const struct command setup_commands[] = {
 			   "commands as root.",
 	},
 	{
+		.name = "upgrade check",
+		.summary = "Check the address and the key of the repository",
+		.details = "The command downloads only the index. It also fails if the repository "
+			   "lacks the installed version, which a revert needs.",
+		.examples = "kedge upgrade check",
+		.traits = REPORTS,
+		.run = upgrade_check_run,
+	},
+	{
 		.name = "upgrade status",
 		.summary = "Show how far the upgrade of this machine has come",
 		.examples = "kedge upgrade status",

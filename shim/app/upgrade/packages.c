@@ -138,18 +138,24 @@ static bool configure(char why[UPGRADE_TEXT_BYTES])
 	return ok;
 }
 
-static bool choose(const char *from, const char *target, char ret_to[PACKAGE_VERSION_BYTES],
-		   char why[UPGRADE_TEXT_BYTES])
+static bool update_index(char why[UPGRADE_TEXT_BYTES])
 {
 	struct upgrade_child child = {.timeout_s = UPDATE_TIMEOUT_S};
 
-	if (!upgrade_spawn(&child, APT("apt-get", "-qq", "update")))
-		return upgrade_child_failed(
-			&child,
-			strstr(child.output, "signature") || strstr(child.output, "not signed")
-				? "The signature of the repository is not valid."
-				: "The index of the repository cannot be downloaded.",
-			why);
+	if (!configure(why))
+		return false;
+	if (upgrade_spawn(&child, APT("apt-get", "-qq", "update")))
+		return true;
+	if (strstr(child.output, "signature"))
+		return upgrade_child_failed(&child, "The repository's signature is invalid.", why);
+	return upgrade_child_failed(&child, "The repository's index cannot be downloaded.", why);
+}
+
+static bool choose(const char *from, const char *target, char ret_to[PACKAGE_VERSION_BYTES],
+		   char why[UPGRADE_TEXT_BYTES])
+{
+	struct upgrade_child child = {0};
+
 	if (!upgrade_spawn(&child, APT("apt-cache", "madison", "kedge")))
 		return upgrade_child_failed(&child, "The index of the repository is invalid.", why);
 	if (release_next(from, target, child.output, ret_to))
@@ -248,6 +254,11 @@ static bool fetch(const struct listed_package *package, char why[UPGRADE_TEXT_BY
 	return ok || upgrade_child_failed(&child, "A package cannot be stored intact.", why);
 }
 
+bool packages_check(const char *version, char why[UPGRADE_TEXT_BYTES])
+{
+	return update_index(why) && look_up(&(struct listed_package){.version = version}, why);
+}
+
 bool packages_download(struct upgrade_state *state, const char *target, int64_t database_bytes,
 		       char why[UPGRADE_TEXT_BYTES])
 {
@@ -256,7 +267,7 @@ bool packages_download(struct upgrade_state *state, const char *target, int64_t 
 	struct upgrade_child child = {0};
 	int64_t bytes;
 
-	if (!configure(why) || !choose(state->from, target, to, why) || !look_up(&old, why) ||
+	if (!update_index(why) || !choose(state->from, target, to, why) || !look_up(&old, why) ||
 	    !look_up(&new, why) || !check_dependencies(&new, why))
 		return false;
 	(void)upgrade_spawn(&child,

@@ -8,6 +8,8 @@
 #include "shim/app/upgrade/judge.h"
 
 void packages_query(struct installed_package *ret_package);
+/* Whether the repository is reachable, is signed with the right key, and lists this version. */
+bool packages_check(const char *version, char why[UPGRADE_TEXT_BYTES]);
 /* Sets state->to to the next version on the way to `target`.  Stores that package and state->from
  * durably, deletes all others, and checks the dependencies and the disk space. */
 bool packages_download(struct upgrade_state *state, const char *target, int64_t database_bytes,

@@ -20,7 +20,7 @@
 
 #define NAMESPACE "/api/v1/namespaces/" UPGRADE_NAMESPACE
 #define OBJECT "/apis/kedge.dev/v1alpha1/namespaces/" UPGRADE_NAMESPACE "/upgrades/" UPGRADE_NAME
-#define DEFINITION "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/" UPGRADE_DEFINITION_NAME
+#define CRD "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/" UPGRADE_DEFINITION_NAME
 /* Leases in this namespace do not replicate, so the probe costs no traffic. */
 #define PROBE "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kedge-upgrade"
 #define APPLY "?fieldManager=kedge-upgrade&force=true"
@@ -182,8 +182,8 @@ static void define(const struct upgrade_view *view, const struct upgrade_facts *
 	if (!view->object && is_absent(view, NAMESPACE, NULL))
 		(void)change(view, "PATCH", NAMESPACE APPLY, empty_object("v1", "Namespace"));
 	if (view->object ? !object_json_is(view->published, "request", facts->request)
-			 : is_absent(view, DEFINITION, NULL))
-		(void)change(view, "PATCH", DEFINITION APPLY, upgrade_definition());
+			 : is_absent(view, CRD, NULL))
+		(void)change(view, "PATCH", CRD APPLY, upgrade_definition());
 }
 
 bool upgrade_publish(struct upgrade_view *view, const struct upgrade_facts *facts,

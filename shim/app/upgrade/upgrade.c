@@ -91,7 +91,7 @@ static bool dispatch(struct upgrade_agent *agent, enum upgrade_action action)
 	case UPGRADE_DO_SNAPSHOT:
 		child.timeout_s = SNAPSHOT_TIMEOUT_S;
 		return upgrade_spawn(&child, SELF("snapshot", "save", UPGRADE_DIR "/snapshots",
-						  "--keep=3")) ||
+						  "--keep=2")) ||
 		       upgrade_child_failed(&child, "The snapshot cannot be saved.", agent->output);
 	case UPGRADE_DO_INSTALL_NEW:
 		return packages_install(state->to, state->deadline_s, agent->output);
@@ -122,9 +122,9 @@ static bool perform(struct upgrade_agent *agent, enum upgrade_action action)
 
 /* --- the two processes ------------------------------------------------------------------------ */
 
-static int take_lock(const char *path, int flags)
+static int take_lock(int flags)
 {
-	const int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	const int fd = open(LOCK_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
 	if (fd < 0 || !flock(fd, LOCK_EX | flags))
 		return fd;
@@ -139,7 +139,7 @@ static int cannot_load(void)
 
 static int supervise(struct upgrade_agent *agent)
 {
-	if (take_lock(LOCK_FILE, 0) < 0)
+	if (take_lock(0) < 0)
 		return verb_cannot(strerror(errno), "lock " LOCK_FILE);
 	if (!upgrade_state_load(&agent->state))
 		return cannot_load();
@@ -165,14 +165,14 @@ static int start_supervisor(struct upgrade_agent *agent)
 	return EXIT_OK;
 }
 
-/* During an upgrade, this may be the program on trial, so it must not take the supervisor's lock. */
+/* During an upgrade, this may be the program on trial, so it must not take the lock. */
 static int poll_request(struct upgrade_agent *agent)
 {
 	int lock;
 
 	if (agent->state.step >= UPGRADE_CLAIM)
 		return start_supervisor(agent);
-	if (access(UPGRADE_SOURCE_FILE, F_OK) || (lock = take_lock(LOCK_FILE, LOCK_NB)) < 0)
+	if (access(UPGRADE_SOURCE_FILE, F_OK) || (lock = take_lock(LOCK_NB)) < 0)
 		return EXIT_OK;
 	for (bool continues = upgrade_state_load(&agent->state);
 	     continues && agent->state.step < UPGRADE_CLAIM;) {
@@ -204,6 +204,24 @@ static int print_report(const struct invocation *call, struct upgrade_agent *age
 	out_truth(&out, "stalled", report.is_stalled);
 	out_format(&out, "text", "%s", report.message);
 	return verb_print(call, &out);
+}
+
+static int check_repository(struct upgrade_agent *agent)
+{
+	const char *why = agent->output;
+
+	packages_query(&agent->facts.package);
+	if (access(UPGRADE_SOURCE_FILE, F_OK))
+		why = "this machine has none. Run `kedge setup k3s --upgrades URL --upgrade-key "
+		      "FILE`";
+	else if (agent->state.step != UPGRADE_IDLE)
+		why = "an upgrade is in progress. Run `kedge upgrade status`";
+	else if (take_lock(0) < 0)
+		why = strerror(errno);
+	else if (packages_check(agent->facts.package.version, agent->output))
+		return EXIT_OK;
+	fprintf(stderr, "kedge: cannot use the repository for upgrades: %s\n", why);
+	return EXIT_FAILED;
 }
 
 static int64_t seconds_of(const struct invocation *call, const char *flag, const char *fallback)
@@ -238,7 +256,7 @@ static int run_agent(const struct invocation *call, int (*work)(struct upgrade_a
 	if (!upgrade_state_load(&agent.state))
 		return cannot_load();
 	status = work ? work(&agent) : EXIT_OK;
-	if (!status && work != supervise)
+	if (!status && (!work || work == poll_request))
 		status = print_report(call, &agent);
 	upgrade_view_fini(&view);
 	return status;
@@ -247,6 +265,18 @@ static int run_agent(const struct invocation *call, int (*work)(struct upgrade_a
 int upgrade_run(const struct invocation *call)
 {
 	return run_agent(call, invocation_has(call, "--supervise") ? supervise : poll_request);
+}
+
+int upgrade_check_run(const struct invocation *call)
+{
+	const int status = run_agent(call, check_repository);
+	struct out out;
+
+	if (status)
+		return status;
+	out_init(&out);
+	out_format(&out, "text", "The repository has a valid signature and the installed version.");
+	return verb_print(call, &out);
 }
 
 int upgrade_status_run(const struct invocation *call)

@@ -8,6 +8,7 @@
 #include "shim/app/cli/invocation.h"
 
 int upgrade_run(const struct invocation *call);
+int upgrade_check_run(const struct invocation *call);
 int upgrade_status_run(const struct invocation *call);
 
 #endif
