@@ -3,11 +3,11 @@
  *
  * Deployments, StatefulSets and DaemonSets follow `kubectl rollout status`.  A Job is ready when it
  * is complete or suspended, and a Pod when it is ready or has succeeded.  ReplicaSets,
- * ReplicationControllers, claims, volumes, definitions, APIServices and Upgrades have rules, too.  Any other
- * object is ready unless its status.observedGeneration is behind, its condition Reconciling is
- * True, or its condition Ready is not True for the present generation; the condition Stalled makes
- * it fail.  Without a condition Ready, common signs of failure count as well.  The rules of
- * health_rules.h take precedence.  An object that is being deleted is progressing.
+ * ReplicationControllers, claims, volumes, definitions, APIServices and Upgrades have rules, too.
+ * Any other object is ready unless its status.observedGeneration is behind, its condition
+ * Reconciling is True, or its condition Ready is not True for the present generation; the condition
+ * Stalled makes it fail.  Without a condition Ready, common signs of failure count as well.  The
+ * rules of health_rules.h take precedence.  An object that is being deleted is progressing.
  * Pure; any thread. */
 #ifndef SYNC_QUERY_OBJECT_HEALTH_H
 #define SYNC_QUERY_OBJECT_HEALTH_H

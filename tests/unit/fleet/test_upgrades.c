@@ -12,7 +12,8 @@
 #define STALLED "'type':'Stalled','status':'True','reason':'Reverted','message':'till-1\\nlog'"
 
 #define assert_version(text) assert_string_equal(at_site("spec.kedge"), text)
-#define assert_window(text) assert_string_equal(field_of(hub_get(BERLIN UPGRADE_VALUES_KEY), "data.window"), text)
+#define assert_window(text) \
+	assert_string_equal(field_of(hub_get(BERLIN UPGRADE_VALUES_KEY), "data.window"), text)
 
 static const char *at_site(const char *path)
 {

@@ -61,7 +61,7 @@ static void test_a_site_is_written_over_and_keeps_what_others_wrote(void **state
 	assert_int_equal(second.size, 0); /* nothing new */
 
 	away.state = CARD_AWAY;
-	strcpy(away.version, "0.6.1");
+	snprintf(away.version, sizeof(away.version), "0.6.1");
 	away.namespaces = "shop,team-*";
 	kube_uid((const uint8_t *)"another one, now", birth.uid);
 	birth.now_ms += MINUTE_MS;
