@@ -347,6 +347,16 @@ outputs:
           Lists of sentences: what the command chose, and what you have to do next
         token: The token for the other machine of a pair, until that machine has connected
 
+  kedge upgrade:
+    sources: [shim/app/upgrade/upgrade.c]
+    tables:
+      upgrade:
+        allowed: True if the machine allows upgrades from the hub
+        installed, requested: The version of the package, and that of the Upgrade or an empty string
+        step: The current [step](../internals/upgrades.md#steps), or `waiting`, `done` or `failed`
+        reason, text: The reason, as in the conditions of the Upgrade, and its explanation
+        stalled: True if this machine halts the rollout
+
   Other commands:
     sources: [shim/app/commands/*.c, shim/app/pair/paired_answers.c, shim/app/serve/site_answer.c,
               shim/app/serve/answers.c, sync/enrol/print.c, sync/inspect/pending.c, sync/inspect/resolve.c,
