@@ -5,12 +5,14 @@
  * Invariants: no part of a request contains a NUL, which separates the parts on the hub's socket.
  * Any message gives valid JSON without control characters.  A response has the same result whether
  * it arrives at once or byte by byte, and what is held back fits into the relay's buffer.  The
- * filter for pings also works in place, and passes its own output unchanged. */
+ * filter for pings also works in place, and passes its own output unchanged.  The translator
+ * sends only whole data frames for a client, within its limit. */
 #include "tests/fuzz/fuzz.h"
 
 #include "shim/app/twin/kubelet_http.h"
 #include "shim/app/twin/ping_filter.h"
 #include "shim/app/twin/site_response.h"
+#include "shim/app/twin/translator.h"
 #include "shim/base/plain.h"
 
 #include <jansson.h>
@@ -89,11 +91,33 @@ static void check_pings(struct bytes input)
 	free(filtered);
 }
 
+static void check_translation(struct bytes input)
+{
+	struct buffer to_site = BUFFER_INIT(SIZE_MAX / 2), to_client = BUFFER_INIT(SIZE_MAX / 2);
+	struct translator translator = {.to_site = &to_site,
+					.to_client = &to_client,
+					.stream_ids = {3, 5, 7, 1, 9},
+					.site.has_responded = true};
+	uint8_t *copy = malloc(input.size + 1);
+	size_t at = 0;
+
+	fuzz_must(copy && translator_from_site(&translator, input));
+	memcpy(copy, input.data, input.size);
+	(void)translator_from_client(&translator, copy, input.size);
+	for (; at < to_site.size; at += spdy_frame_size(buffer_bytes(&to_site).data + at))
+		fuzz_must(!buffer_bytes(&to_site).data[at]);
+	fuzz_must(at == to_site.size && at <= 2 * input.size + SPDY_HEAD_BYTES);
+	buffer_fini(&to_site);
+	buffer_fini(&to_client);
+	free(copy);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	check_request(bytes_of(data, size));
 	check_refusal(bytes_of(data, size));
 	check_response(bytes_of(data, size));
 	check_pings(bytes_of(data, size));
+	check_translation(bytes_of(data, size));
 	return 0;
 }

@@ -194,14 +194,6 @@ static void add_kubelet_client(struct apiserver_words *words, const char *dir)
 	add(words, "--kubelet-certificate-authority=");
 }
 
-/* A kubelet that translates WebSocket sends pings of its own, which can cut off the output on a
- * slow link (ping_filter.h).  Later versions may lock the gate, and would then refuse to start. */
-static void add_translation(struct apiserver_words *words, const struct invocation *call, int minor)
-{
-	if ((minor == 36 || minor == 37) && !has_extra_flag(call, "feature-gates"))
-		add(words, "--feature-gates=ExtendWebSocketsToKubelet=false");
-}
-
 /* kedge must know the values of these flags. */
 static int check_extra_flags(const struct invocation *call)
 {
@@ -267,10 +259,8 @@ static int launch(struct apiserver *server, const struct apiserver_settings *set
 	egress_fd = add_egress(&words, server->kubelet,
 			       settings->is_twin && may_block_urls(server->call));
 	add_all(&words, server, settings);
-	if (server->kubelet) {
+	if (server->kubelet)
 		add_kubelet_client(&words, server->files.dir);
-		add_translation(&words, server->call, settings->emulated_minor);
-	}
 	if (!server->is_service)
 		order.output_fd = open(apiserver_files_path(&server->files, LOG_NAME, path),
 				       O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);

@@ -101,7 +101,8 @@ static bool read_hub_line(int apiserver_fd, int hub_fd, char line[POD_SOCKET_LIN
 	return false;
 }
 
-static void run_session(struct kubelet_connection *connection, int hub_fd)
+static void run_session(struct kubelet_connection *connection, int hub_fd,
+			const struct translator *translator)
 {
 	enum kubelet_relay_end end = KUBELET_RELAY_NO_RESPONSE;
 	char line[POD_SOCKET_LINE_BYTES], *message;
@@ -113,7 +114,7 @@ static void run_session(struct kubelet_connection *connection, int hub_fd)
 			refuse(connection, status, message + strspn(message, " "));
 			return;
 		}
-		end = kubelet_relay_run(connection->tls, hub_fd);
+		end = kubelet_relay_run(connection->tls, hub_fd, translator);
 	}
 	if (end == KUBELET_RELAY_NO_RESPONSE)
 		refuse(connection, 502, CONNECTION_LOST);
@@ -125,7 +126,7 @@ static void run_session(struct kubelet_connection *connection, int hub_fd)
 			connection->route->site);
 }
 
-static void forward(struct kubelet_connection *connection, const struct access_request *request)
+static void forward(struct kubelet_connection *connection, struct access_request *request)
 {
 	const struct kubelet_route *route = connection->route;
 	char problem[PROBLEM_BYTES] =
@@ -133,6 +134,8 @@ static void forward(struct kubelet_connection *connection, const struct access_r
 		"SITE` "
 		"on"
 		" the hub that serves the site, with its --config-file or --control-socket.";
+	struct translator translator;
+	bool translates = translator_init(&translator, connection->head, request);
 	int hub_fd = -1;
 
 	if (route->pod_socket[0])
@@ -141,7 +144,7 @@ static void forward(struct kubelet_connection *connection, const struct access_r
 		refuse(connection, 502, problem);
 		return;
 	}
-	run_session(connection, hub_fd);
+	run_session(connection, hub_fd, translates ? &translator : NULL);
 	close(hub_fd);
 }
 

@@ -1,17 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/twin/kubelet_http.h"
 
-#include "shim/base/base64.h"
+#include "shim/app/twin/websocket.h"
 #include "shim/base/plain.h"
 #include "shim/net/http1_head.h"
 
-#include <openssl/sha.h>
 #include <strings.h>
-
-#define WEBSOCKET_GUID "258EAFA5-E914-47DA-95CA-C5AB0DC85B11" /* from RFC 6455 */
-#define WEBSOCKET_KEY_BYTES 24
-#define KUBECTL_PROTOCOL "v5.channel.k8s.io"
-#define ERROR_CHANNEL 3
 
 /* --- requests --------------------------------------------------------------------------------- */
 
@@ -102,6 +96,16 @@ struct bytes kubelet_http_header(struct bytes head, const char *name)
 	return BYTES_LITERAL("");
 }
 
+const uint8_t *kubelet_http_websocket_key(struct bytes head)
+{
+	struct bytes key = kubelet_http_header(head, "Sec-WebSocket-Key");
+	struct bytes protocols = kubelet_http_header(head, "Sec-WebSocket-Protocol");
+
+	if (key.size != WEBSOCKET_KEY_BYTES)
+		return NULL;
+	return equals(take_until(&protocols, ","), WEBSOCKET_PROTOCOL) ? key.data : NULL;
+}
+
 /* --- refusals --------------------------------------------------------------------------------- */
 
 static bool append_status(struct buffer *body, int status, const char *message)
@@ -119,29 +123,10 @@ static bool append_status(struct buffer *body, int status, const char *message)
 
 /* If a WebSocket handshake fails, kubectl repeats the command with SPDY.  The command may already
  * have started at the site, so this completes the handshake and then reports the failure. */
-static bool refuse_in_websocket(struct bytes key, struct bytes status, struct buffer *out)
+static bool refuse_in_websocket(const uint8_t *key, struct bytes status, struct buffer *out)
 {
-	uint8_t challenge[WEBSOCKET_KEY_BYTES + sizeof(WEBSOCKET_GUID)], digest[SHA_DIGEST_LENGTH];
-	char accept[BASE64_BYTES(SHA_DIGEST_LENGTH)];
-	size_t size = 1 + status.size;
-	const uint8_t short_frame[] = {0x82, (uint8_t)size, ERROR_CHANNEL};
-	const uint8_t long_frame[] = {0x82, 126, (uint8_t)(size >> 8), (uint8_t)size,
-				      ERROR_CHANNEL};
-	const uint8_t close_frame[] = {0x88, 2, 1000 >> 8, 1000 & 0xff};
-
-	memcpy(challenge, key.data, WEBSOCKET_KEY_BYTES);
-	memcpy(challenge + WEBSOCKET_KEY_BYTES, WEBSOCKET_GUID, sizeof(WEBSOCKET_GUID));
-	return SHA1(challenge, sizeof(challenge) - 1, digest) &&
-	       base64_encode(accept, bytes_of(digest, sizeof(digest)), BASE64_STANDARD) > 0 &&
-	       buffer_append_format(out,
-				    "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\n"
-				    "Upgrade: websocket\r\nSec-WebSocket-Accept: %s\r\n"
-				    "Sec-WebSocket-Protocol: " KUBECTL_PROTOCOL "\r\n\r\n",
-				    accept) &&
-	       buffer_append(out, size < 126 ? bytes_of(short_frame, sizeof(short_frame))
-					     : bytes_of(long_frame, sizeof(long_frame))) &&
-	       buffer_append(out, status) &&
-	       buffer_append(out, bytes_of(close_frame, sizeof(close_frame)));
+	return websocket_accept(out, key) && websocket_send(out, WEBSOCKET_STATUS, status) &&
+	       websocket_close(out, true);
 }
 
 /* For logs, the API server uses the body as its message, and discards it with most statuses.  All
@@ -150,7 +135,7 @@ bool kubelet_http_refuse(struct bytes head, int status, const char *message, str
 {
 	struct access_request request;
 	bool is_logs = kubelet_http_parse(head, &request) && request.verb == ACCESS_LOGS, ok;
-	struct bytes key = kubelet_http_header(head, "Sec-WebSocket-Key");
+	const uint8_t *key = kubelet_http_websocket_key(head);
 	struct bytes raw = bytes_of_string(message);
 	struct http_reply reply = {.status = status == 400 || status == 403 ? status : 500,
 				   .content_type = is_logs ? "text/plain" : "application/json",
@@ -160,8 +145,7 @@ bool kubelet_http_refuse(struct bytes head, int status, const char *message, str
 	plain_copy(text, sizeof(text), PLAIN_TEXT, &raw);
 	ok = is_logs ? buffer_append(&reply.body, bytes_of_string(text))
 		     : append_status(&reply.body, reply.status, text);
-	if (key.size == WEBSOCKET_KEY_BYTES &&
-	    equals(kubelet_http_header(head, "Sec-WebSocket-Protocol"), KUBECTL_PROTOCOL))
+	if (key)
 		ok = ok && refuse_in_websocket(key, buffer_bytes(&reply.body), out);
 	else
 		ok = ok && http1_write_head(&reply, "close", false, out) &&

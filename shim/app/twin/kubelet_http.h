@@ -19,6 +19,8 @@ struct bytes kubelet_http_connect_target(struct bytes head);
 bool kubelet_http_parse(struct bytes head, struct access_request *ret_request);
 /* Returns the value of the first header with this name, or nothing. */
 struct bytes kubelet_http_header(struct bytes head, const char *name);
+/* Returns the key of a WebSocket handshake that prefers kubectl's protocol, or NULL. */
+const uint8_t *kubelet_http_websocket_key(struct bytes head);
 /* Appends a response to `head` that makes kubectl print the message and fail.  The head may be
  * invalid.  Returns false if there is not enough memory. */
 bool kubelet_http_refuse(struct bytes head, int status, const char *message, struct buffer *out);

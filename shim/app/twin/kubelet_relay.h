@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* kubelet_relay.h - copies bytes between the twin's API server and an open session at the hub.
  *
- * Each direction has one fixed buffer, and a direction that is blocked does not stop the other one.
+ * Each direction has a bounded buffer, and a direction that is blocked does not stop the other one.
  * Ownership: the caller closes both sockets.  Threads: any; the call blocks. */
 #ifndef SHIM_APP_TWIN_KUBELET_RELAY_H
 #define SHIM_APP_TWIN_KUBELET_RELAY_H
+
+#include "shim/app/twin/translator.h"
 
 #include <openssl/ssl.h>
 
@@ -14,7 +16,9 @@ enum kubelet_relay_end {
 	KUBELET_RELAY_CUT_LOG,
 };
 
-/* Returns when the API server has disconnected, or has been sent the hub's last byte. */
-enum kubelet_relay_end kubelet_relay_run(SSL *apiserver, int hub_fd);
+/* Returns when the API server has disconnected, or has been sent the hub's last byte.
+ * `translator` is NULL if both sides use the same protocol. */
+enum kubelet_relay_end kubelet_relay_run(SSL *apiserver, int hub_fd,
+					 const struct translator *translator);
 
 #endif

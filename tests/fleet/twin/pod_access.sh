@@ -115,12 +115,8 @@ test_broken_link() {
 }
 
 minor=$(kube-apiserver --version | cut -d . -f 2)
-protocols=(spdy translated) site_flags=() twin_flags=()
-if [ "$minor" -ge 36 ]; then
-	protocols+=(websocket)
-	site_flags=(--feature-gates=ExtendWebSocketsToKubelet=false) # kwok needs the site to translate.
-	twin_flags=(--kube-apiserver-arg feature-gates=ExtendWebSocketsToKubelet=true)
-fi
+protocols=(spdy translated)
+[ "$minor" -lt 36 ] || protocols+=(websocket)
 mkdir "$work/account"
 head -c 1000000 /dev/urandom >"$work/random"
 log_line first && log_line second
@@ -129,14 +125,14 @@ fleet_hub_start
 site_invite berlin
 site_start berlin --config-file "$work/site.yaml"
 API_PORT=6443 "$root/tests/kube/cluster.sh" apiserver "$work/berlin" $site_url \
-	--kubelet-preferred-address-types=InternalIP "${site_flags[@]}" || die "the site's API server does not start"
+	--kubelet-preferred-address-types=InternalIP || die "the site's API server does not start"
 start_kubelet
 create_objects >/dev/null || die "cannot create the site's objects"
 { at_site berlin wait --for condition=Ready pods --all -A --timeout 90s && eventually site logs web; } >/dev/null || die "kwok does not work"
 eventually is_even berlin || die "the site is not in sync"
 # Neither a proxy in the environment nor a CA for the real kubelets may get in the way.
 HTTPS_PROXY=http://127.0.0.1:3128 NO_PROXY=127.0.0.1 cloud_start berlin --control-socket "$work/hub/data/kedge.sock" \
-	--emulated-version "1.$minor" --kube-apiserver-arg "kubelet-certificate-authority=$work/berlin/pki/ca.crt" "${twin_flags[@]}"
+	--emulated-version "1.$minor" --kube-apiserver-arg "kubelet-certificate-authority=$work/berlin/pki/ca.crt"
 test_levels
 test_boundary
 for protocol in "${protocols[@]}"; do test_protocol "$protocol"; done
