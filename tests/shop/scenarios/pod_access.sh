@@ -47,13 +47,23 @@ compare_streams() { # PROTOCOL
 }
 
 # The command ends at the site long before its output has crossed the link.
-copy_slowly() {
+copy_slowly() { # SCRIPT that prints 3 MB
 	local status=0
 	on till tc qdisc add dev eth0 root tbf rate 1mbit burst 16k latency 200ms || return
-	prints 3000000 with_kubectl hub 'kubectl exec web -- head -c 3000000 /dev/urandom | wc -c' || status=1
+	prints 3000000 with_kubectl hub "$1 | wc -c" || status=1
 	on till tc qdisc del dev eth0 root
 	return $status
 }
+
+# From Kubernetes 1.36 on, a twin passes kubectl's WebSocket to kedge if the Node declares that it accepts it.
+declare_websockets() {
+	echo 'TWIN_FLAGS=--emulated-version 1.36' | append hub /etc/kedge/twin-berlin.env &&
+		on hub systemctl restart kedge-twin@berlin || return
+	twin berlin patch node till --subresource status --type merge \
+		--patch '{"status": {"declaredFeatures": ["ExtendWebSocketsToKubelet"]}}'
+}
+
+websocket_routes() { twin berlin get --raw /metrics | grep -oE '"(proxied_to_kubelet|translated_at_apiserver)"' | sort -u; }
 
 verify "the hub starts" start_hub || return
 verify "the shop machine starts" machine till 10.0.0.21 || return
@@ -75,9 +85,23 @@ verify "logs -f shows new lines" same 0 new 'coproc kubectl logs -f talker --tai
 verify "the kubelet's errors are shown" ends_with 1 'previous terminated container' twin berlin logs web --previous
 for protocol in WebSocket SPDY; do
 	compare_streams $protocol
-	verify "$protocol: a slow link delivers the end of the output" copy_slowly
+	verify "$protocol: a slow link delivers the end of the output" copy_slowly \
+		'kubectl exec web -- head -c 3000000 /dev/urandom'
 	websockets=false
 done
+websockets=true
+verify "the Node accepts WebSocket" declare_websockets
+compare_streams "WebSocket to kedge"
+verify "a slow link delivers all of exec" copy_slowly 'kubectl exec web -- sh -c "head -c 3000000 /dev/urandom | tee /tmp/file"'
+verify "of cp" copy_slowly 'kubectl cp web:tmp/file received && cat received'
+verify "of port-forward" copy_slowly 'coproc kubectl port-forward web 8080:80; trap "kill $!" EXIT
+	read -r <&"${COPROC[0]}" && curl -fsS http://127.0.0.1:8080/file'
+verify "a Pod waits for input" run_pod writer --restart Never --stdin --attach=false \
+	--command -- sh -c 'read line; head -c 3000000 /dev/urandom; sleep 2'
+await "it runs" twin berlin wait --for condition=Ready pod/writer --timeout 10s
+verify "a slow link delivers all of attach" copy_slowly 'kubectl attach -qi writer < <(echo; exec sleep 300 2>&-)'
+verify "an idle session outlasts kubectl's timeout" prints late with_kubectl hub 'kubectl exec web -- sh -c "sleep 65; echo late"'
+verify "the twin's API server has translated nothing" prints '"proxied_to_kubelet"' websocket_routes
 for side in till hub; do
 	verify "the audit trail of $side has the command" shows 'pod exec.*default/web.*hostname' on $side journalctl -u kedge
 done
