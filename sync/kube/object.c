@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/kube/object.h"
 
+#include "sync/object/document.h"
+
 #include <stdio.h>
 #include <time.h>
 
@@ -32,7 +34,7 @@ void kube_time(int64_t wall_ms, char ret_time[KUBE_TIME_BYTES])
 
 json_t *kube_object(struct bytes old, const char *name, const struct kube_birth *birth)
 {
-	json_t *object = json_loadb(old.size ? (const char *)old.data : "", old.size, 0, NULL);
+	json_t *object = document_parse(old);
 	char now[KUBE_TIME_BYTES];
 
 	if (json_string_length(json_object_get(json_object_get(object, "metadata"), "uid")))

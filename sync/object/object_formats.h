@@ -7,6 +7,8 @@
 
 #include "sync/object/object_json.h"
 
+#define CBOR_MAGIC "\xd9\xd9\xf7"
+
 /* The state of one call of object_json_decode() or object_json_decode_part(). */
 struct object_decoder {
 	const struct object_part *part; /* NULL for a whole object */

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 #define PROTO_MAGIC "k8s" /* and a NUL */
-#define CBOR_MAGIC "\xd9\xd9\xf7"
 #define ENCRYPTED_PREFIX "k8s:enc:"
 
 json_t *object_string(struct bytes text)

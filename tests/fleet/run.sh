@@ -23,6 +23,7 @@ part fleet_api_services tests/fleet/api_services.sh
 part fleet_health tests/fleet/health.sh
 part upgrade_consent tests/cli/upgrade_consent.py
 part fleet_upgrades tests/fleet/upgrades.sh
+part fleet_cbor tests/fleet/cbor.sh
 part fleet_differences tests/fleet/differences.sh
 part fleet_hub_restore tests/fleet/hub_restore.sh
 part fleet_hub_upgrade tests/fleet/hub_upgrade.sh

@@ -2,6 +2,7 @@
 #include "sync/engine/review/carrier_copy.h"
 
 #include "shim/base/slice.h"
+#include "sync/object/document.h"
 #include "sync/reconcile/digest.h"
 #include "sync/rules/api_carrier.h"
 
@@ -14,33 +15,15 @@
 #define PLACEMENT_LABEL "kedge.dev/placement"
 #define REFUSED "RefusedBySite"
 #define HASH_BYTES 8
-#define ESCAPE_BYTES 6
 
 static json_t *parse(struct bytes value)
 {
 	return value.size ? json_loadb((const char *)value.data, value.size, 0, NULL) : NULL;
 }
 
-/* Delivery compares bytes, so this escapes the same characters as an apiserver. */
 static bool print(const json_t *object, struct arena *arena, struct bytes *ret_value)
 {
-	char *plain = json_dumps(object, JSON_COMPACT);
-	char *text = plain ? arena_alloc(arena, ESCAPE_BYTES * strlen(plain) + 2) : NULL;
-	size_t size = 0;
-
-	for (const char *at = plain; text && *at; at++) {
-		if (strchr("<>&", *at))
-			size += (size_t)snprintf(text + size, ESCAPE_BYTES + 1, "\\u00%02x",
-						 (uint8_t)*at);
-		else
-			text[size++] = *at;
-	}
-	free(plain);
-	if (!text)
-		return false;
-	text[size++] = '\n';
-	*ret_value = bytes_of(text, size);
-	return true;
+	return document_print(object, 0, arena, ret_value);
 }
 
 static json_t *metadata(const json_t *object, const char *field)

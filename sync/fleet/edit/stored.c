@@ -5,16 +5,29 @@
 #include "sync/codec/scalar.h"
 #include "sync/fleet/edit/stored_walk.h"
 #include "sync/kube/object.h"
+#include "sync/object/document.h"
 #include "sync/reconcile/digest.h"
 
 #include <stdlib.h>
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
+/* A site that stores CBOR encodes a delivered object again with each write.  That is no change. */
+static struct bytes without_cbor(struct workspace *work, struct bytes value)
+{
+	json_t *object = document_is_cbor(value) ? document_parse(value) : NULL;
+
+	if (json_is_object(object) && !document_print(object, JSON_SORT_KEYS, &work->arena, &value))
+		work->failed = true;
+	json_decref(object);
+	return value;
+}
+
 bool stored_open(struct workspace *work, struct bytes value, struct stored_object *ret_object)
 {
 	struct object object;
 
+	value = without_cbor(work, value);
 	*ret_object = (struct stored_object){.value = value};
 	if (object_split(value, &work->arena, &object)) {
 		work->failed = true;
@@ -124,8 +137,7 @@ json_t *stored_json(struct bytes value)
 
 json_t *stored_json_parse(struct bytes value)
 {
-	return value.size ? json_loadb((const char *)value.data, value.size, JSON_ALLOW_NUL, NULL)
-			  : NULL;
+	return document_parse(value);
 }
 
 struct bytes stored_json_print(struct workspace *work, const json_t *object)

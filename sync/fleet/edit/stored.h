@@ -2,7 +2,7 @@
 /* stored.h - reads, edits and builds Kubernetes objects in the form in which apiservers store them.
  *
  * Edits replace whole columns (sync/codec/object.h), so all other bytes stay as an apiserver wrote
- * them.  Protobuf and JSON are supported.
+ * them.  Protobuf and JSON are supported, and stored_open() converts CBOR to JSON.
  * Ownership: results point into the value and the workspace.  Pure. */
 #ifndef SYNC_FLEET_EDIT_STORED_H
 #define SYNC_FLEET_EDIT_STORED_H
@@ -59,7 +59,7 @@ struct bytes stored_proto_field(struct bytes message, uint32_t number);
 
 /* The object as kubectl shows it, or NULL.  The caller releases it. */
 json_t *stored_json(struct bytes value);
-/* A value that is stored as JSON, with all its fields so that it can be written back; or NULL. */
+/* A value in JSON or CBOR, with all its fields so that it can be written back; or NULL. */
 json_t *stored_json_parse(struct bytes value);
 struct bytes stored_json_print(struct workspace *work, const json_t *object);
 /* The value of a quantity such as "100m" or "2Gi". */
