@@ -24,7 +24,7 @@ suite fleet make test-fleet
 suite pair make test-pair
 suite kube make test-kube
 for modules in tests/kube/modules/kube-v*; do
-	suite "kube_${modules##*-}" make test-kube SHORT=1 KUBE="${modules##*-}"
+	suite "kube_${modules##*kube-}" make test-kube SHORT=1 KUBE="${modules##*kube-}"
 done
 suite address_sanitizer make test-san SAN=address,undefined
 suite thread_sanitizer make test-san SAN=thread

@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""fields.py API APIMACHINERY > fields.txt : names and types of the protobuf fields of Kubernetes' own kinds.
+"""fields.py API APIMACHINERY : updates fields.txt, the names and types of the protobuf fields of Kubernetes' kinds.
 
-API and APIMACHINERY are checkouts of k8s.io/api and k8s.io/apimachinery; the kept file is of v0.37.2.  All kinds
-and what they are made of.  Numbers of fields are never given anew, so names of an
-older or newer release hold too, and what is not there is shown by its number.
+API and APIMACHINERY are the directories of the modules k8s.io/api and k8s.io/apimachinery.  Messages and fields that
+this release lacks stay in the file, because older sites still store them.  Kubernetes never reuses a field's number.
 
 A line is a message, then its fields: NAME=NUMBER:TYPE.  TYPE: s text, b bytes, t truth, i number, d double, another
 message (a package is named where it is another one); * before it: a list; { before it: a map from texts.
@@ -16,7 +15,9 @@ import glob
 import os
 import re
 import sys
+from pathlib import Path
 
+TABLE = Path(__file__).with_name("fields.txt")
 SCALARS = {"string": "s", "bytes": "b", "bool": "t", "double": "d"}
 OLD = ("extensions.", "apps.v1beta", "batch.v1beta", "policy.v1beta", "rbac.v1beta", "rbac.v1alpha",
        "autoscaling.v2beta", "events.v1beta", "discovery.v1beta", "node.v1beta", "node.v1alpha")
@@ -77,6 +78,12 @@ def read(path, messages):
         messages[package + "." + name] = fields
 
 
+def read_table() -> dict[str, dict[str, str]]:
+    """For each message in fields.txt, its fields by number."""
+    lines = (line.split() for line in TABLE.read_text("utf-8").splitlines())
+    return {name: {re.split("[=:]", field)[1]: field for field in fields} for name, *fields in lines}
+
+
 def main():
     messages, wanted, seen = {}, [], set()
     for root in sys.argv[1:]:
@@ -91,10 +98,12 @@ def main():
         if name not in seen and name in messages:
             seen.add(name)
             wanted += [kind for _, _, _, kind, _ in messages[name]]
-    for name in sorted(seen):
+    table = read_table()
+    for name in seen:
         package = name.rsplit(".", 1)[0] + "."
-        print(name, *(f"{field}={number}:{mark}{kind[len(package):] if kind.startswith(package) else kind}{marks}"
-                      for field, number, mark, kind, marks in messages[name]))
+        table.setdefault(name, {}).update({number: f"{field}={number}:{mark}{kind.removeprefix(package)}{marks}"
+                                           for field, number, mark, kind, marks in messages[name]})
+    TABLE.write_text("".join(" ".join([name, *table[name].values()]) + "\n" for name in sorted(table)), "utf-8")
 
 
 main()

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* kinds.c - what an apiserver stores of its own, as of Kubernetes 1.37 with all that is off by
- * default: under which name, and what kubectl calls it.  tests/kube/kinds.sh compares it with the
- * newest one. */
+/* kinds.c - the built-in kinds, including those that are off by default: their key prefixes and
+ * their names in kubectl.  tests/kube/kinds.sh compares them with Kubernetes. */
 #include "sync/rules/kind.h"
 
 #define IN_NAMESPACES true

@@ -207,6 +207,10 @@ static int check_extra_flags(const struct invocation *call)
 		{"encryption-provider-config", "--encryption-provider-config"},
 	};
 
+	if (has_extra_flag(call, "storage-compression-config"))
+		return verb_usage_error(
+			call, "--kube-apiserver-arg cannot set storage-compression-config,"
+			      " because kedge cannot read compressed objects.");
 	for (size_t k = 0; k < sizeof(own) / sizeof(*own); k++)
 		if (has_extra_flag(call, own[k][0]))
 			return verb_usage_error(call, "--kube-apiserver-arg cannot set %s.%s%s%s",
