@@ -8,8 +8,7 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/deploy/lib.sh
 need_engine
 [ "$(id -u)" = 0 ] || skip "kubeadm wants root"
-VERSIONED=${KUBE:-v1.37.2}
-folders=$(MORE_PROGRAMS=kubeadm tests/kube/build.sh) || skip "kubeadm $VERSIONED is not built and cannot be (see tests/kube/build.sh)"
+folders=$(MORE_PROGRAMS=kubeadm tests/kube/build.sh) || skip "kubeadm $KUBE_VERSION is not built and cannot be (see tests/kube/build.sh)"
 kubeadm=$(sed -n 's/^KUBE_BIN=//p' <<<"$folders")/kubeadm
 arch=$(dpkg --print-architecture)
 deploy/dist.sh "$VERSION" "$arch" >/dev/null || die "make dist fails"
@@ -36,7 +35,7 @@ nodeRegistration: {name: node, criSocket: "unix:///no-runtime.sock"}
 ---
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
-kubernetesVersion: $VERSIONED
+kubernetesVersion: $KUBE_VERSION
 TEXT
 for phase in "certs etcd-ca" "certs etcd-server" "certs etcd-peer" "certs apiserver-etcd-client" "etcd local"; do
 	# shellcheck disable=SC2086
@@ -76,7 +75,7 @@ preflight() { # ENDPOINT [FILES]; prints what it says about etcd; all else is ab
 		---
 		apiVersion: kubeadm.k8s.io/v1beta4
 		kind: ClusterConfiguration
-		kubernetesVersion: $VERSIONED
+		kubernetesVersion: $KUBE_VERSION
 		etcd:
 		  external:
 		    endpoints: ["$1"]

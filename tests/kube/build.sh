@@ -9,11 +9,11 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
 . "$here/../lib/lib.sh"
 
-version=${KUBE:-v1.37.2}
+version=$KUBE_VERSION
 kwok_version=v0.8.0
 case $version in
 v1.[0-9]*.[0-9]*) ;;
-*) die "KUBE='$version' is not a Kubernetes version like v1.37.2" ;;
+*) die "KUBE='$version' is not a Kubernetes version like $KUBE_PINNED" ;;
 esac
 # MORE_PROGRAMS: others of the module, for other tests.
 programs="kube-apiserver kube-controller-manager kube-scheduler kubectl ${MORE_PROGRAMS:-}"
@@ -42,7 +42,7 @@ build_kube() {
 	local bin=$1 name locked=$here/modules/kube-$version packages=()
 	# shellcheck disable=SC2086
 	all_there "$bin" $programs && return 0
-	need_go
+	need_go_for_kube "$version"
 	lock_cache "$bin"
 	if [ ! -f "$locked/go.sum" ]; then
 		say "no locked modules for Kubernetes $version: resolving them now"

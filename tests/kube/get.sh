@@ -11,9 +11,10 @@ kedge=$(realpath "${1:-$here/../../build/kedge}")
 [ -x "$KUBE_BIN/kube-apiserver" ] || skip "there is no kube-apiserver"
 export KUBE_BIN KWOK_BIN=${KWOK_BIN:-$KUBE_BIN}
 need_tool jq jq
-need_go
+version=$("$KUBE_BIN/kube-apiserver" --version | awk '{ print $2 }')
+need_go_for_kube "$version"
 go_env readonly
-modules=$here/modules/kube-$("$KUBE_BIN/kube-apiserver" --version | awk '{ print $2 }')
+modules=$here/modules/kube-$version
 module() { (cd "$modules" && go mod download -json "$1" | jq -ern 'input | .Dir'); }
 { api=$(module k8s.io/api) && kubernetes=$(module k8s.io/kubernetes); } || skip "the Kubernetes modules cannot be fetched"
 

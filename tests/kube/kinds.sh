@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# kinds.sh [--kedge PROGRAM]: whether the rules know each kind that the newest Kubernetes stores, those included that
+# kinds.sh [--kedge PROGRAM]: whether the rules know each kind that the pinned Kubernetes stores, those included that
 # are off by default: a row of the shared table for it, and the names that kubectl takes. What an apiserver serves
-# stands in its module, with the prefixes under which it stores what has another name.
+# stands in its module, with the prefixes under which it stores what has another name. KUBE selects a newer version.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
@@ -11,10 +11,11 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 kedge=$here/../../build/kedge
 [ "${1:-}" != --kedge ] || kedge=$2
 need_tool jq jq
-need_go
+version=$(printf '%s\n' "$KUBE_PINNED" "$KUBE_VERSION" | sort -V | tail -n 1)
+need_go_for_kube "$version"
 go_env readonly
-newest=$(printf '%s\n' "$here"/modules/kube-v* | sort -V | tail -n 1)
-cd "$newest"
+newest=$here/modules/kube-$version
+cd "$newest" 2>/dev/null || skip "Kubernetes $version has no locked modules"
 module=$(go mod download -json k8s.io/kubernetes | jq -r '.Dir // empty') || module=
 [ -d "$module/api/discovery" ] || skip "the module of ${newest##*/} cannot be fetched"
 

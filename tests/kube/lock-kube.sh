@@ -12,15 +12,15 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$here/../lib/lib.sh"
 
 [ $# -ge 2 ] ||
-	die "usage: lock-kube.sh VERSION DIR [PACKAGE...], for example: lock-kube.sh v1.37.2 modules/kube-v1.37.2"
+	die "usage: lock-kube.sh VERSION DIR [PACKAGE...], for example: lock-kube.sh $KUBE_PINNED modules/kube-$KUBE_PINNED"
 version=$1
 dir=$2
 shift 2
 case $version in
 v1.[0-9]*.[0-9]*) ;;
-*) die "'$version' is not a Kubernetes version like v1.37.2" ;;
+*) die "'$version' is not a Kubernetes version like $KUBE_PINNED" ;;
 esac
-need_go
+need_go_for_kube "$version"
 go_env mod
 mkdir -p "$dir"
 cd "$dir"

@@ -24,7 +24,7 @@ usage: run.sh [--store kedge|etcd] [--mode plain|nocache|tls|unix] [--short] [--
   --kedge   the program to test (build/kedge of this source tree)
   --keep    keep the folder with data and logs; a failed test always keeps it
 
-The environment: KUBE = version of Kubernetes (v1.37.2), KEDGE_CACHE = folder for built programs,
+The environment: KUBE = version of Kubernetes, KEDGE_CACHE = folder for built programs,
 SEED = seed of the times of the kills. Exit status: 0 passed, 1 failed, 77 skipped.
 TEXT
 }
@@ -288,7 +288,7 @@ final_checks() {
 
 figures() {
 	note_rss
-	printf '\nfigures: %s, Kubernetes %s, %s form, mode %s, seed %s\n' "$store" "${KUBE:-v1.37.2}" \
+	printf '\nfigures: %s, Kubernetes %s, %s form, mode %s, seed %s\n' "$store" "$KUBE_VERSION" \
 		"${short:+short}${short:-full}" "$mode" "$SEED" | sed 's/shortyes/short/'
 	printf '  control plane up in %s s, first %s pods running after %s s\n' \
 		"$up_s" "$((n_deployments * n_replicas))" "$pods_s"
@@ -301,7 +301,7 @@ figures() {
 	printf '  %s s in all\n' "$SECONDS"
 }
 
-say "a control plane of Kubernetes ${KUBE:-v1.37.2} on $store ($mode), seed $SEED, in $work"
+say "a control plane of Kubernetes $KUBE_VERSION on $store ($mode), seed $SEED, in $work"
 SECONDS=0
 start_everything
 up_s=$SECONDS

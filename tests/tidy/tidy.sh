@@ -92,5 +92,12 @@ if tests/tidy/links.py README.md docs/*.md docs/*/*.md tests/bench/README.md; th
 else
 	failed=$((failed + 1))
 fi
+pin=$(sed -n 's/^KUBE_PINNED=//p' tests/lib/lib.sh)
+if grep -qF "kube-apiserver:$pin\"" deploy/fleet.yaml && ! git grep -nE '[{]KUBE:[-=]v[0-9]'; then
+	passed=$((passed + 1))
+else
+	echo "deploy/fleet.yaml must name Kubernetes $pin, and scripts must use KUBE_VERSION"
+	failed=$((failed + 1))
+fi
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

@@ -13,7 +13,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$here/../../lib/lib.sh"
 
 [ $# = 2 ] || die "usage: lock.sh HELM_VERSION FLUX_VERSION, for example: lock.sh v4.3.2 v1.9.6"
-kube=$here/../../kube/modules/kube-v1.37.2
+kube=$here/../../kube/modules/kube-$KUBE_PINNED
 helm=helm.sh/helm/v4
 flux=github.com/fluxcd/kustomize-controller
 

@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 . tests/deploy/lib.sh
-version=${KUBE:-v1.37.2}
+version=$KUBE_VERSION
 NODE_BASE=systemd,systemd-sysv,dbus,procps,iproute2,iptables,nftables,conntrack,mount,kmod,ethtool,socat
 NODE_BASE=$NODE_BASE,containerd,runc,containernetworking-plugins,busybox-static,catatonit
 FOREIGN=kedge-kind.invalid # where images are on their way into the node, so that none of this engine's is replaced

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# build.sh [SUITE...]: compiles the named suites (all of them and e2e without a name) of Kubernetes v1.37.2,
+# build.sh [SUITE...]: compiles the named suites (all of them and e2e without a name) of the pinned Kubernetes,
 # each once, into the cache. The last line on stdout is the folder: NAME.test is the program of a suite,
 # NAME.dir names the folder it must run in. Exit 77 = skipped.
 set -euo pipefail
@@ -9,7 +9,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
 . "$here/../../lib/lib.sh"
 
-version=v1.37.2
+version=$KUBE_PINNED
 # Keyed by what decides how they are compiled.
 bin=$(cache_root)/kube-tests-$version-$(cat "$here/testserver.go" "$here/build.sh" | sha256sum | cut -c1-8)
 locked=$here/../modules/kube-tests-$version
