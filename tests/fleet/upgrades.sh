@@ -87,11 +87,13 @@ test_window() {
 	set_window never
 	check "a freeze overrides the urgency" has_field configmap/site .data.window never
 	fleet annotate site berlin kedge.dev/window- >/dev/null
+	check "the freeze ends" has_field configmap/site .data.window ''
 }
 
 test_removal() {
 	check "the manifest can be deleted" fleet delete -f upgrade.yaml --wait=false
 	check "the Placement is gone" eventually shows Deleted
+	check "the site is stopped" has_field configmap/site .data.window never
 	check "the site keeps its status" has_field upgrade/machines .status.turn third
 	"$kedge" fleet remove "$app" --site berlin >/dev/null
 	check "a removal deletes the Upgrade" has_field upgrades '.items[*]' ''

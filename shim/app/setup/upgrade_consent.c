@@ -265,6 +265,9 @@ bool upgrade_consent_finish(struct setup *setup, const struct upgrade_consent *c
 	if (!consent->url[0])
 		return !consent->is_given ||
 		       (disable_timer(setup) && update_credentials(setup, consent));
+	if (consent->is_given)
+		setup_say(setup, SETUP_NEXT_STEPS,
+			  "Run `kedge upgrade check` to test the repository and its key.");
 	if (!obstacle)
 		return unit_bring_up(setup, UPGRADE_TIMER);
 	setup_say(setup, SETUP_CHOICES, "No upgrade begins while " UPGRADE_TIMER " is %s.",

@@ -154,7 +154,7 @@ static enum slot_action wanted_action(const struct fleet_controller *controller,
 	if (cancels_removal(slot) || control_must_offer_fields(slot))
 		return ACTION_ASK;
 	if (!receipt->applying[0] && !control_needs_recovery(slot) &&
-	    (slot->jobs.has_success || control_upgrade_needs_record(slot) ||
+	    (slot->jobs.has_success || control_upgrade_needs_record(controller, slot) ||
 	     take_notes(controller, slot, &notes)))
 		return ACTION_RECORD;
 	if (slot->blocked || (!needs_delivery(controller, slot) &&
@@ -346,7 +346,7 @@ static bool plan_record(struct fleet_controller *controller, struct workspace *w
 {
 	if (slot->jobs.has_success)
 		return control_plan_results(controller, work, slot, delivery, plan);
-	if (control_upgrade_needs_record(slot))
+	if (control_upgrade_needs_record(controller, slot))
 		return control_plan_upgrade_record(controller, work, slot, delivery, plan);
 	*plan = (struct site_plan){.txn = {.work = work}, .receipt = delivery->receipt};
 	take_notes(controller, slot, &plan->receipt.notes);

@@ -5,6 +5,7 @@
 #include "sync/fleet/control/control_jobs.h"
 #include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/control/control_stability.h"
+#include "sync/fleet/control/control_upgrade.h"
 #include "sync/fleet/control/control_window.h"
 
 static void describe_progress(const struct site_slot *slot, char *message)
@@ -82,6 +83,8 @@ static void describe_state(const struct site_slot *slot, char *ret_message)
 	if (slot->state == DELIVERY_SCHEDULED)
 		message_set(ret_message,
 			    "The site waits for its maintenance window, which opens at %s", time);
+	else if (slot->state == DELIVERY_WAITING && control_upgrade_waits(slot))
+		message_set(ret_message, "The site installs nothing until the rollout continues");
 	else if (slot->state == DELIVERY_AWAY && window->state == WINDOW_FROZEN)
 		message_set(ret_message,
 			    "The site is frozen, because its annotation " WINDOW_ANNOTATION

@@ -3,6 +3,7 @@
 #include "sync/fleet/control/control.h"
 
 #include "sync/fleet/objects/stuck_pod.h"
+#include "sync/kube/upgrade_definition.h"
 
 #include <stdlib.h>
 
@@ -101,7 +102,7 @@ void control_explain(struct fleet_controller *controller, struct site_slot *slot
 	workspace_fini(&work);
 	if (object)
 		health = control_judge(controller, slot->placement, slot->site->name, object);
-	else if (slot->upgrade.is_delivered && (slot->all_marks & MARK_MODIFIED))
+	else if (!slot->upgrade.delivery && slice_is(control_first_marked(slot, mark), UPGRADE_KEY))
 		health = object_health_because(
 			OBJECT_PROGRESSING,
 			"it was deleted at the site. Run: kedge fleet reset %s --site %s",

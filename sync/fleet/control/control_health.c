@@ -85,7 +85,7 @@ static bool note_job(struct site_slot *slot, struct bytes key)
 void control_note_twin_key(struct fleet_controller *controller, struct tracked_site *site,
 			   struct bytes key)
 {
-	bool matters = key_starts_with(key, RECEIPT_KEYS);
+	bool matters = key_starts_with(key, RECEIPT_KEYS) || slice_is(key, UPGRADE_VALUES_KEY);
 	struct workspace work;
 
 	workspace_init(&work);

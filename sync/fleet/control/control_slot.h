@@ -40,9 +40,10 @@ struct slot_window {
 };
 
 struct slot_upgrade {
-	bool is_delivered;
-	bool awaits_window;  /* according to the site's status */
-	bool has_old_window; /* in the ConfigMap `site` */
+	int64_t delivery; /* the delivered generation with which the twin has an Upgrade, or 0 */
+	int64_t window;	  /* a hash of the window in the ConfigMap `site` */
+	int64_t next_record_ms; /* bounds the rate of writes if the site keeps undoing them */
+	bool awaits_window;	/* according to the site's status */
 };
 
 struct site_window {

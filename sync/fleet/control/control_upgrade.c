@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/control/control_upgrade.h"
 
+#include "shim/base/crc32c.h"
+#include "sync/fleet/control/control_stability.h"
 #include "sync/kube/upgrade_definition.h"
+
+#define STOPPED "never"
 
 static bool has_upgrade(struct fleet_controller *controller, struct tracked_placement *placement,
 			const char *name)
@@ -18,17 +22,9 @@ void control_find_upgrade(struct fleet_controller *controller, struct tracked_pl
 	placement_default_deadline(&placement->spec, placement->has_upgrade);
 }
 
-/* --- the window ------------------------------------------------------------------------------- */
-
-const char *control_upgrade_window(const struct site_slot *slot, const char *revision)
+static int64_t window_hash(const char *window)
 {
-	const struct site_window *window = &slot->site->window;
-	bool has_hours =
-		window->verdict.state == WINDOW_OPEN || window->verdict.state == WINDOW_CLOSED;
-
-	if (has_hours && !strcmp(revision, slot->placement->rollout.urgent))
-		return NULL;
-	return json_string_value(window->text);
+	return window ? (int64_t)crc32c(0, bytes_of_string(window)) : -1;
 }
 
 static struct kv read_twin(struct fleet_controller *controller, struct workspace *work,
@@ -37,85 +33,139 @@ static struct kv read_twin(struct fleet_controller *controller, struct workspace
 	struct bytes key = site_twin_key(work, slot->site->name, bytes_of_string(name));
 	const struct kv *kv = control_get(controller, work, &key, 1, 0);
 
-	control_excuse_size(controller);
-	return kv && kv->mod_revision ? *kv : (struct kv){0};
-}
-
-/* A ConfigMap that the site has edited or deleted is left to the next delivery, which saves it. */
-static void draft_window(struct fleet_controller *controller, const struct site_slot *slot,
-			 struct txn_draft *txn)
-{
-	const struct kv twin = read_twin(controller, txn->work, slot, UPGRADE_VALUES_KEY);
-	const struct site_values values = {
-		.upgrade_window = control_upgrade_window(slot, slot->receipt.revision)};
-	const struct merge_request request = {.site = slot->site->name,
-					      .key = BYTES_LITERAL(UPGRADE_VALUES_KEY),
-					      .twin = twin.value,
-					      .now_ms = controller->now_ms};
-	struct merge_outcome outcome;
-
-	if (!twin.mod_revision)
-		return;
-	outcome = site_values_merge(txn->work, &values, &request);
-	if (outcome.action != MERGE_PUT || outcome.replaces_local)
-		return;
-	txn_draft_require(txn, twin.key, twin.mod_revision);
-	txn_draft_put(txn, twin.key, outcome.value);
+	return kv && kv->mod_revision ? *kv : (struct kv){.key = key};
 }
 
 void control_examine_upgrade(struct fleet_controller *controller, struct site_slot *slot)
 {
+	struct slot_upgrade *upgrade = &slot->upgrade;
+	json_t *object, *values;
 	struct workspace work;
-	struct txn_draft txn = {.work = &work};
-	json_t *object;
 
-	slot->upgrade = (struct slot_upgrade){0};
-	/* Only one Placement has the Upgrade in its current revision, so only one writes. */
-	if ((slot->all_marks & MARK_STALE) ||
-	    !has_upgrade(controller, slot->placement, slot->receipt.revision) ||
-	    !has_upgrade(controller, slot->placement, slot->placement->rollout.current))
+	*upgrade = (struct slot_upgrade){.next_record_ms = upgrade->next_record_ms};
+	if (!has_upgrade(controller, slot->placement, receipt_latest(&slot->receipt)))
 		return;
 	workspace_init(&work);
 	object = stored_json(read_twin(controller, &work, slot, UPGRADE_KEY).value);
-	draft_window(controller, slot, &txn);
-	slot->upgrade = (struct slot_upgrade){
-		.is_delivered = true,
-		.awaits_window =
-			!object_health_is_stale(object, json_object_get(object, "status")) &&
-			object_json_is(object_json_condition(object, "Ready"), "reason",
-				       UPGRADE_WAITS_FOR_WINDOW),
-		.has_old_window = txn.put_count > 0,
-	};
+	values = stored_json(read_twin(controller, &work, slot, UPGRADE_VALUES_KEY).value);
+	if (!control_excuse_size(controller) && object)
+		upgrade->delivery = slot->receipt.delivered_generation;
+	upgrade->awaits_window =
+		!object_health_is_stale(object, json_object_get(object, "status")) &&
+		object_json_is(object_json_condition(object, "Ready"), "reason",
+			       UPGRADE_WAITS_FOR_WINDOW);
+	upgrade->window =
+		window_hash(json_string_value(object_json_at(values, "data." UPGRADE_WINDOW_KEY)));
 	json_decref(object);
+	json_decref(values);
 	workspace_fini(&work);
+}
+
+/* If the Upgrade has moved to another Placement, only the later release counts. */
+static bool owns_upgrade(const struct site_slot *slot)
+{
+	if (!slot->upgrade.delivery || slot->upgrade.delivery != slot->receipt.delivered_generation)
+		return false;
+	for (const struct site_slot *other = slot->site->slots; other; other = other->next)
+		if (other->upgrade.delivery && other->receipt.sequence > slot->receipt.sequence)
+			return false;
+	return true;
+}
+
+/* --- the window ------------------------------------------------------------------------------- */
+
+/* The urgency ends with success, so that it does not cover a machine that is replaced later. */
+const char *control_upgrade_window(const struct site_slot *slot, const char *revision)
+{
+	const struct site_window *window = &slot->site->window;
+	bool has_hours =
+		window->verdict.state == WINDOW_OPEN || window->verdict.state == WINDOW_CLOSED;
+	bool is_done = control_was_ready(slot) && !strcmp(revision, slot->receipt.revision);
+
+	if (has_hours && !is_done && !strcmp(revision, slot->placement->rollout.urgent))
+		return NULL;
+	return json_string_value(window->text);
+}
+
+/* Whether the rollout would no longer give the site the revision that it has. */
+static bool must_stop(const struct site_slot *slot)
+{
+	const struct tracked_placement *placement = slot->placement;
+	const struct rollout_verdict *verdict = &placement->verdict;
+	const struct rollout_stage *stage;
+
+	if (slot->stage == PLACEMENT_NO_STAGE)
+		return true;
+	if (control_health_of(slot) == OBJECT_READY)
+		return false;
+	if (placement->spec.is_paused || placement->situation.is_withdrawn)
+		return true;
+	stage = &placement->rollout.stages[slot->stage];
+	if (strcmp(slot->receipt.revision, placement->rollout.current) != 0)
+		return stage->is_open || strcmp(slot->receipt.revision, stage->passed) != 0;
+	/* A site that is a cause of the halt must be able to end it, as after a slow download. */
+	return !stage->is_open && verdict->phases[verdict->stage] == STAGE_HALTED &&
+	       !slot->has_failed;
+}
+
+static const char *wanted_window(const struct site_slot *slot)
+{
+	return must_stop(slot) ? STOPPED : control_upgrade_window(slot, slot->receipt.revision);
+}
+
+static void plan_window(struct fleet_controller *controller, const struct site_slot *slot,
+			const struct site_delivery *delivery, struct site_plan *plan)
+{
+	struct workspace *work = plan->txn.work;
+	const struct site_values values = {.upgrade_window = wanted_window(slot)};
+	const struct site_change change = {
+		.key = BYTES_LITERAL(UPGRADE_VALUES_KEY),
+		.twin = read_twin(controller, work, slot, UPGRADE_VALUES_KEY)};
+	const struct merge_request request = {
+		.site = delivery->site,
+		.key = change.key,
+		.twin = change.twin.value,
+		.is_reset = true,
+		.uid_seed = workspace_format(work, "%s/%lld", delivery->site,
+					     (long long)delivery->now_ms),
+		.now_ms = delivery->now_ms,
+	};
+	const struct merge_outcome outcome = site_values_merge(work, &values, &request);
+
+	if (outcome.action != MERGE_PUT)
+		return;
+	if (outcome.replaces_local)
+		site_plan_save_replaced(delivery, &change, plan);
+	txn_draft_require(&plan->txn, change.twin.key, change.twin.mod_revision);
+	txn_draft_put(&plan->txn, change.twin.key, outcome.value);
 }
 
 /* --- the deadline ----------------------------------------------------------------------------- */
 
-static bool is_examined(const struct site_slot *slot)
+static bool is_upgrading(const struct site_slot *slot)
 {
-	return slot->upgrade.is_delivered && slot->stage != PLACEMENT_NO_STAGE &&
-	       !(slot->all_marks & MARK_STALE);
+	return owns_upgrade(slot) && !(slot->all_marks & MARK_STALE) &&
+	       control_health_of(slot) == OBJECT_PROGRESSING;
 }
 
 /* The hub's clock must agree, so that a site with a wrong clock cannot hold up its stage. */
 bool control_upgrade_waits(const struct site_slot *slot)
 {
-	if (!is_examined(slot) || !slot->upgrade.awaits_window ||
-	    control_health_of(slot) != OBJECT_PROGRESSING)
+	if (!is_upgrading(slot) || !slot->upgrade.awaits_window)
 		return false;
-	if (slot->site->is_disconnected && slot->receipt.notes.due_ms)
+	if (slot->upgrade.window == window_hash(STOPPED) ||
+	    (slot->site->is_disconnected && slot->receipt.notes.due_ms))
 		return true;
 	return slot->site->window.verdict.state != WINDOW_OPEN &&
-	       control_upgrade_window(slot, slot->receipt.revision);
+	       slot->upgrade.window != window_hash(NULL);
 }
 
 /* At a site that needs another revision, `due_ms` describes the wait for that delivery. */
 static bool has_resumed(const struct site_slot *slot)
 {
-	return is_examined(slot) && slot->receipt.notes.due_ms && !slot->site->is_disconnected &&
+	return is_upgrading(slot) && slot->receipt.notes.due_ms && !slot->site->is_disconnected &&
 	       !strcmp(slot->receipt.revision, slot->placement->rollout.current) &&
-	       control_health_of(slot) == OBJECT_PROGRESSING && !control_upgrade_waits(slot);
+	       !control_upgrade_waits(slot);
 }
 
 bool control_upgrade_suspends_deadline(const struct site_slot *slot)
@@ -123,28 +173,37 @@ bool control_upgrade_suspends_deadline(const struct site_slot *slot)
 	return control_upgrade_waits(slot) || has_resumed(slot);
 }
 
-bool control_upgrade_needs_record(const struct site_slot *slot)
+/* --- the record ------------------------------------------------------------------------------- */
+
+bool control_upgrade_needs_record(const struct fleet_controller *controller,
+				  const struct site_slot *slot)
 {
-	return is_examined(slot) && !slot->site->is_disconnected && !slot->is_excluded &&
-	       (slot->upgrade.has_old_window || has_resumed(slot) ||
-		(control_upgrade_waits(slot) && !slot->receipt.notes.due_ms));
+	if (!owns_upgrade(slot) || slot->site->is_disconnected || slot->is_excluded ||
+	    !control_is_due(controller, slot->upgrade.next_record_ms))
+		return false;
+	return slot->upgrade.window != window_hash(wanted_window(slot)) || has_resumed(slot) ||
+	       (control_upgrade_waits(slot) && !slot->receipt.notes.due_ms);
 }
 
 bool control_plan_upgrade_record(struct fleet_controller *controller, struct workspace *work,
-				 const struct site_slot *slot, const struct site_delivery *delivery,
+				 struct site_slot *slot, const struct site_delivery *delivery,
 				 struct site_plan *plan)
 {
 	struct receipt *receipt = &plan->receipt;
 
-	*plan = (struct site_plan){.txn = {.work = work}, .receipt = delivery->receipt};
+	*plan = (struct site_plan){
+		.txn = {.work = work}, .saves = {.work = work}, .receipt = delivery->receipt};
+	slot->upgrade.next_record_ms = controller->now_ms + CONTROL_RETRY_MS;
 	if (has_resumed(slot)) {
 		receipt->delivered_ms = controller->now_ms;
 		receipt->notes.due_ms = 0;
-	} else if (control_upgrade_waits(slot) && !receipt->notes.due_ms) {
+	} else if (!receipt->notes.due_ms &&
+		   (control_upgrade_waits(slot) || slot->stage == PLACEMENT_NO_STAGE)) {
 		receipt->notes.due_ms = controller->now_ms;
 	}
-	draft_window(controller, slot, &plan->txn);
+	plan_window(controller, slot, delivery, plan);
 	control_fence(&plan->txn, slot->placement);
 	site_plan_put_receipt(&plan->txn, delivery, receipt);
-	return !controller->has_failed;
+	return !controller->has_failed &&
+	       (!plan->saves.put_count || control_commit_one(controller, &plan->saves));
 }

@@ -2,8 +2,8 @@
 /* control_upgrade.h - what an Upgrade needs beyond its delivery.  Internal to sync/fleet.
  *
  * A site installs a version long after the Upgrade has arrived, and tests its window again then.
- * The controller therefore keeps that window current in the ConfigMap `site`, and suspends the
- * progress deadline while the site waits for it. */
+ * The controller therefore keeps that window current in the ConfigMap `site`, closes it while the
+ * rollout is stopped, and suspends the progress deadline while the site waits for it. */
 #ifndef SYNC_FLEET_CONTROL_CONTROL_UPGRADE_H
 #define SYNC_FLEET_CONTROL_CONTROL_UPGRADE_H
 
@@ -19,9 +19,10 @@ const char *control_upgrade_window(const struct site_slot *slot, const char *rev
 bool control_upgrade_waits(const struct site_slot *slot);
 /* Whether it waits, or the end of the wait has yet to be recorded. */
 bool control_upgrade_suspends_deadline(const struct site_slot *slot);
-bool control_upgrade_needs_record(const struct site_slot *slot);
+bool control_upgrade_needs_record(const struct fleet_controller *controller,
+				  const struct site_slot *slot);
 bool control_plan_upgrade_record(struct fleet_controller *controller, struct workspace *work,
-				 const struct site_slot *slot, const struct site_delivery *delivery,
+				 struct site_slot *slot, const struct site_delivery *delivery,
 				 struct site_plan *plan);
 
 #endif

@@ -270,8 +270,8 @@ void site_plan_put_receipt(struct txn_draft *txn, const struct site_delivery *de
 }
 
 /* The key has a checksum of the value, so a second replacement does not overwrite the first. */
-static void save_replaced(const struct site_delivery *delivery, const struct site_change *change,
-			  struct site_plan *plan)
+void site_plan_save_replaced(const struct site_delivery *delivery, const struct site_change *change,
+			     struct site_plan *plan)
 {
 	struct bytes value = change->twin.value;
 	struct bytes key = workspace_format(plan->txn.work, FLEET_REPLACED "%s/%s/%08x/%.*s",
@@ -310,7 +310,7 @@ static void add_outcome(const struct site_delivery *delivery, const struct site_
 	fleet_assert(outcome->action == MERGE_PUT ||
 		     (change->kind == CHANGE_OBJECT && !change->after.size));
 	if (outcome->replaces_local)
-		save_replaced(delivery, change, plan);
+		site_plan_save_replaced(delivery, change, plan);
 	if (outcome->action == MERGE_PUT)
 		txn_draft_put(&plan->txn, key, await_job(change, outcome->value, plan));
 	else

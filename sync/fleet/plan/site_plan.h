@@ -89,6 +89,9 @@ void site_plan_make(struct workspace *work, const struct site_delivery *delivery
 
 struct bytes site_twin_key(struct workspace *work, const char *site, struct bytes key);
 struct bytes site_receipt_key(struct workspace *work, const char *site, const char *placement);
+/* Adds a copy of the change's twin to the plan. */
+void site_plan_save_replaced(const struct site_delivery *delivery, const struct site_change *change,
+			     struct site_plan *plan);
 /* Adds the write of a receipt, on the condition that the stored one is unchanged. */
 void site_plan_put_receipt(struct txn_draft *txn, const struct site_delivery *delivery,
 			   const struct receipt *receipt);

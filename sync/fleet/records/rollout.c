@@ -128,7 +128,6 @@ void rollout_release(struct rollout *rollout, const char *revision)
 bool rollout_concerns_sites(const struct rollout *old, const struct rollout *new)
 {
 	return strcmp(old->current, new->current) != 0 || old->sequence != new->sequence ||
-	       strcmp(old->urgent, new->urgent) != 0 ||
 	       old->lineage.decision.time_ms != new->lineage.decision.time_ms;
 }
 

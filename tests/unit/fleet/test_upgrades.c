@@ -105,6 +105,7 @@ static void the_default_deadline_is_an_hour(void **state)
 	assert_berlin("Progressing");
 	leap(60);
 	assert_berlin("Failed");
+	assert_window(""); /* The site can still end the halt. */
 	put_placement("shop", ONLY_BERLIN ",'progressDeadline':'2h'");
 	assert_string_equal(settle(), "Progressing");
 }
@@ -197,12 +198,61 @@ static void a_site_that_waits_in_an_open_window_fails(void **state)
 	assert_berlin("Failed");
 }
 
+static void urgency_ends_with_success(void **state)
+{
+	(void)state;
+	set_window(NIGHT);
+	ask_for("0.6.1");
+	assert_true(approve_as(APPROVE_NOW));
+	pass(SETTLE_S);
+	assert_window("");
+	report_condition(READY);
+	assert_window(NIGHT);
+	hub_put(BERLIN UPGRADE_VALUES_KEY, NO_OBJECT);
+	pass(SETTLE_S);
+	assert_window(NIGHT);
+}
+
+static void assert_stops_and_resumes(void)
+{
+	pass(SETTLE_S);
+	assert_window("never");
+	report_condition(WAITING);
+	hub_restart_controller();
+	leap(2 * HOUR_S);
+	assert_window("never");
+	put_placement("shop", ONLY_BERLIN);
+	ask_for("0.6.1");
+	assert_window("");
+	assert_berlin("Progressing");
+	report_condition(WORKING);
+}
+
+static void a_stopped_rollout_closes_the_window(void **state)
+{
+	(void)state;
+	ask_for("0.6.1");
+	put_placement("shop", ONLY_BERLIN ",'paused':true");
+	assert_stops_and_resumes();
+	put_placement("shop", "'siteSelector':{}"); /* The blocked site oslo halts the rollout. */
+	assert_stops_and_resumes();
+	hub_put(SHOP, NO_OBJECT);
+	assert_stops_and_resumes();
+	hub_put(FLEET_OBJECTS UPGRADE_KEY, NO_OBJECT);
+	assert_stops_and_resumes();
+	put_placement("shop", ONLY_BERLIN ",'stages':[{'name':'a','approval':'Manual'}]");
+	ask_for("0.6.2");
+	assert_stops_and_resumes();
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, begin_upgrades)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(only_a_status_of_the_generation_counts),
+		TEST(urgency_ends_with_success),
+		TEST(a_stopped_rollout_closes_the_window),
 		TEST(a_deleted_upgrade_is_not_ready),
 		TEST(the_default_deadline_is_an_hour),
 		TEST(a_site_without_consent_is_blocked),
