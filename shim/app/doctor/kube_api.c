@@ -93,7 +93,7 @@ int kube_api_send(const struct kube_api *api, const struct kube_call *call, json
 	int status = request(api, call, &response, &why);
 	struct bytes body = https_response_body(&response);
 
-	if (ret_json && status == HTTP_OK)
+	if (ret_json && status / 100 == 2)
 		*ret_json = json_loadb((const char *)body.data, body.size, JSON_ALLOW_NUL, NULL);
 	buffer_fini(&response);
 	return status;

@@ -38,7 +38,7 @@ struct kube_call {
 	const json_t *body; /* or NULL */
 };
 
-/* Returns the HTTP status, or 0.  With 200, `ret_json` gets the response if it is set. */
+/* Returns the HTTP status, or 0.  On success, `ret_json` gets the response if it is set. */
 int kube_api_send(const struct kube_api *api, const struct kube_call *call, json_t **ret_json);
 
 struct ready_servers {

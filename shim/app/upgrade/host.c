@@ -14,6 +14,9 @@
 #include <unistd.h>
 
 #define STATE_FILE UPGRADE_DIR "/state.json"
+#define STATE_COPY UPGRADE_DIR "/state-copy.json"
+#define SNAPSHOTS_DIR UPGRADE_DIR "/snapshots"
+#define SNAPSHOT_TIMEOUT_S 1800
 #define UNIT_FILE "/etc/systemd/system/" UPGRADE_SUPERVISOR_UNIT
 #define WANTS_DIR "/etc/systemd/system/multi-user.target.wants"
 #define UNIT_LINK WANTS_DIR "/" UPGRADE_SUPERVISOR_UNIT
@@ -88,12 +91,13 @@ bool upgrade_write_file(const char *path, struct bytes contents, mode_t mode,
 
 bool upgrade_state_load(struct upgrade_state *ret_state)
 {
-	char text[UPGRADE_OUTPUT_BYTES] = "";
-	json_t *json;
+	json_t *json = json_load_file(STATE_FILE, 0, NULL);
 
-	if (small_file_read(STATE_FILE, text, sizeof(text)) < 0 && errno != ENOENT)
-		return false;
-	json = json_loads(text, 0, NULL);
+	if (!json && user_path_exists(STATE_FILE)) {
+		json = json_load_file(STATE_COPY, 0, NULL);
+		if (!json && upgrade_supervisor_exists())
+			return false;
+	}
 	upgrade_state_decode(json, ret_state);
 	json_decref(json);
 	return true;
@@ -106,6 +110,8 @@ bool upgrade_state_save(const struct upgrade_state *state, char why[UPGRADE_TEXT
 	const bool ok = text ? upgrade_write_file(STATE_FILE, bytes_of_string(text), 0644, why)
 			     : cannot_write(STATE_FILE, why);
 
+	if (ok)
+		(void)upgrade_write_file(STATE_COPY, bytes_of_string(text), 0644, why);
 	free(text);
 	json_decref(json);
 	return ok;
@@ -147,6 +153,35 @@ void upgrade_supervisor_remove(void)
 	(void)unlink(UNIT_LINK);
 	(void)unlink(UNIT_FILE);
 	(void)unlink(UPGRADE_SUPERVISOR);
+	(void)unlink(UPGRADE_RESERVE);
+}
+
+void upgrade_prune_snapshots(const char *version)
+{
+	struct upgrade_child child = {0};
+	char name[NAME_MAX];
+
+	snprintf(name, sizeof(name), "%s.db", version);
+	(void)upgrade_spawn(
+		&child, WORDS("find", SNAPSHOTS_DIR, "-type", "f", "!", "-name", name, "-delete"));
+}
+
+/* The first snapshot of a version may be the only one that no bad release has touched. */
+bool upgrade_save_snapshot(const char *version, char why[UPGRADE_TEXT_BYTES])
+{
+	struct upgrade_child child = {.timeout_s = SNAPSHOT_TIMEOUT_S};
+	char path[PATH_MAX];
+	bool is_first;
+
+	snprintf(path, sizeof(path), SNAPSHOTS_DIR "/%s.db", version);
+	is_first = !user_path_exists(path);
+	(void)mkdir(SNAPSHOTS_DIR, 0700);
+	if (!upgrade_spawn(&child, OLD_KEDGE("snapshot", "save",
+					     is_first ? path : SNAPSHOTS_DIR "/retry.db")))
+		return upgrade_child_failed(&child, "The snapshot cannot be saved.", why);
+	if (is_first)
+		upgrade_prune_snapshots(version);
+	return true;
 }
 
 bool upgrade_start_units(bool is_revert)

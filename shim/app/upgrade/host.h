@@ -5,6 +5,7 @@
 #ifndef SHIM_APP_UPGRADE_HOST_H
 #define SHIM_APP_UPGRADE_HOST_H
 
+#include "shim/app/cli/location.h"
 #include "shim/app/upgrade/records.h"
 #include "shim/base/bytes.h"
 
@@ -13,9 +14,11 @@
 #define UPGRADE_DIR "/var/lib/kedge-upgrade"
 #define UPGRADE_SUPERVISOR UPGRADE_DIR "/supervisor"
 #define UPGRADE_SUPERVISOR_UNIT "kedge-upgrade-supervisor.service"
+#define UPGRADE_RESERVE UPGRADE_DIR "/reserve" /* disk space for a revert */
 #define UPGRADE_OUTPUT_BYTES 65536
 
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define OLD_KEDGE(...) WORDS(UPGRADE_SUPERVISOR, __VA_ARGS__, "--config-file=" SERVICE_CONFIG_FILE)
 
 /* Zero it, and set the timeout if the default of two minutes does not fit. */
 struct upgrade_child {
@@ -32,9 +35,13 @@ bool upgrade_child_failed(const struct upgrade_child *child, const char *summary
 
 bool upgrade_write_file(const char *path, struct bytes contents, mode_t mode,
 			char why[UPGRADE_TEXT_BYTES]);
-/* A missing or invalid file gives an idle state.  False: the file cannot be read. */
+/* A missing file gives an idle state.  False: both copies of an unfinished state are damaged. */
 bool upgrade_state_load(struct upgrade_state *ret_state);
 bool upgrade_state_save(const struct upgrade_state *state, char why[UPGRADE_TEXT_BYTES]);
+
+bool upgrade_save_snapshot(const char *version, char why[UPGRADE_TEXT_BYTES]);
+/* Keeps only the first snapshot of this version. */
+void upgrade_prune_snapshots(const char *version);
 
 /* Copies the running program, and enables a unit for that copy, both durably. */
 bool upgrade_supervisor_add(char why[UPGRADE_TEXT_BYTES]);

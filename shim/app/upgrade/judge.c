@@ -61,6 +61,16 @@ void upgrade_read_server(const json_t *status, struct running_server *ret_server
 	read_problems(json_object_get(status, "problems"), ret_server->problems);
 }
 
+void upgrade_forget_replaced_peer(struct upgrade_facts *facts)
+{
+	if (!facts->peer_id[0] || !facts->peer.member_id[0] ||
+	    !strcmp(facts->peer_id, facts->peer.member_id))
+		return;
+	facts->peer = (struct upgrade_report){0};
+	if (facts->turn == TURN_OF_PEER)
+		facts->turn = TURN_MINE;
+}
+
 static bool has_new_problem(const char *before, const char *now)
 {
 	for (const char *end; (end = strchr(now, ' ')); now = end + 1)
@@ -84,6 +94,7 @@ enum upgrade_check upgrade_check(const struct upgrade_state *state,
 		[UPGRADE_CHECK_NODE] = !compares || !state->had_node || facts->is_node_ready,
 		[UPGRADE_CHECK_PROBLEMS] =
 			!compares || !has_new_problem(state->problems, server->problems),
+		[UPGRADE_CHECK_AGENT] = true,
 	};
 	enum upgrade_check check = UPGRADE_CHECK_SERVER;
 
@@ -96,13 +107,14 @@ const char *upgrade_check_failure(enum upgrade_check check)
 {
 	static const char *const failures[] = {
 		[UPGRADE_CHECK_SERVER] =
-			"The server does not keep running with the installed version.",
+			"The server is down, has restarted, or runs another version.",
 		[UPGRADE_CHECK_PEER] = "The members of the pair are not in sync.",
-		[UPGRADE_CHECK_WRITE] = "A write through the Kubernetes API fails.",
-		[UPGRADE_CHECK_LEAD] = "The switchover does not complete.",
+		[UPGRADE_CHECK_WRITE] = "A write or a watch through the Kubernetes API fails.",
+		[UPGRADE_CHECK_LEAD] = "The switchover has not completed.",
 		[UPGRADE_CHECK_HUB] = "The site is not in sync with the hub.",
 		[UPGRADE_CHECK_NODE] = "The Node is not ready.",
 		[UPGRADE_CHECK_PROBLEMS] = "The server reports a new problem.",
+		[UPGRADE_CHECK_AGENT] = "The upgrade agent of the new version does not work.",
 		[UPGRADE_CHECKS_PASS] = "",
 	};
 
@@ -110,6 +122,11 @@ const char *upgrade_check_failure(enum upgrade_check check)
 }
 
 /* --- permission ------------------------------------------------------------------------------- */
+
+static const struct upgrade_verdict held = {UPGRADE_STALLS, "Held",
+					    "The package is on hold. Run `apt-mark unhold kedge`."};
+static const struct upgrade_verdict locked = {UPGRADE_PAUSES, "Busy",
+					      "Another program holds the lock of dpkg."};
 
 static struct upgrade_verdict verdict(enum upgrade_verdict_kind kind, const char *reason,
 				      const char *message)
@@ -154,8 +171,7 @@ static struct upgrade_verdict judge_request(const struct upgrade_state *state,
 		return verdict(UPGRADE_HAS_FAILED, REASON_CHANGED,
 			       "An operator has installed an older version.");
 	if (facts->package.is_held)
-		return verdict(UPGRADE_STALLS, "Held",
-			       "The package is on hold. Run `apt-mark unhold kedge`.");
+		return held;
 	if (!strcmp(state->retry_boot, facts->boot) && facts->now_s < state->retry_s)
 		return last_setback(state);
 	if (facts->closed_window)
@@ -205,7 +221,7 @@ static struct upgrade_verdict judge_site(const struct upgrade_state *state,
 	if (facts->turn == TURN_OF_K3S)
 		return verdict(UPGRADE_WAITS, "Busy", "k3s restarts to renew its certificates.");
 	if (facts->package.is_locked)
-		return verdict(UPGRADE_PAUSES, "Busy", "Another program holds the lock of dpkg.");
+		return locked;
 	if (!server->is_peer_in_sync)
 		return unhealthy(upgrade_check_failure(UPGRADE_CHECK_PEER));
 	if (server->is_pair && !facts->is_peer_node_ready)
@@ -235,12 +251,18 @@ struct upgrade_verdict upgrade_judge(const struct upgrade_state *state,
 
 /* --- the report ------------------------------------------------------------------------------- */
 
-static struct upgrade_verdict judge_revert(const struct upgrade_state *state,
-					   const struct upgrade_facts *facts)
+static struct upgrade_verdict judge_progress(const struct upgrade_state *state,
+					     const struct upgrade_facts *facts)
 {
+	if (state->step < UPGRADE_INSTALL)
+		return upgrade_judge(state, facts);
+	if (state->step == UPGRADE_VERIFY)
+		return verdict(UPGRADE_PROCEEDS, REASON_UPGRADING,
+			       upgrade_check_failure(upgrade_check(state, facts, state->to)));
 	if (facts->package.is_held)
-		return verdict(UPGRADE_STALLS, "Held",
-			       "The revert waits for `apt-mark unhold kedge`.");
+		return held;
+	if (facts->package.is_locked)
+		return locked;
 	if (!strcmp(state->reason, REASON_REVERT_FAILED))
 		return verdict(UPGRADE_STALLS, state->reason, state->message);
 	return verdict(UPGRADE_PROCEEDS, REASON_UPGRADING, state->message);
@@ -260,13 +282,14 @@ void upgrade_describe(const struct upgrade_state *state, const struct upgrade_fa
 		step = result.kind == UPGRADE_IS_DONE	   ? "done"
 		       : result.kind == UPGRADE_HAS_FAILED ? "failed"
 							   : "waiting";
-	} else if (state->step == UPGRADE_REVERT) {
-		result = judge_revert(state, facts);
+	} else if (state->step >= UPGRADE_CLAIM) {
+		result = judge_progress(state, facts);
 	}
 	if (result.kind == UPGRADE_PROCEEDS && state->reason[0] && state->step < UPGRADE_ARM)
 		result = last_setback(state);
 	UPGRADE_SET(ret_report->request, state->request);
 	UPGRADE_SET(ret_report->name, facts->node);
+	UPGRADE_SET(ret_report->member_id, facts->member_id);
 	UPGRADE_SET(ret_report->version, facts->package.version);
 	UPGRADE_SET(ret_report->step, step);
 	UPGRADE_SET(ret_report->reason, result.reason);

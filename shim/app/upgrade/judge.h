@@ -22,6 +22,7 @@ enum upgrade_check {
 	UPGRADE_CHECK_HUB,
 	UPGRADE_CHECK_NODE,
 	UPGRADE_CHECK_PROBLEMS,
+	UPGRADE_CHECK_AGENT, /* runs only before the commit */
 	UPGRADE_CHECKS_PASS,
 };
 
@@ -48,6 +49,7 @@ struct upgrade_facts {
 	char boot[UPGRADE_WORD_BYTES];
 	int64_t now_s; /* monotonic */
 	char node[UPGRADE_WORD_BYTES];
+	char member_id[UPGRADE_WORD_BYTES], peer_id[UPGRADE_WORD_BYTES]; /* in a pair, or "" */
 	bool has_consent;
 	struct installed_package package;
 	struct running_server server;
@@ -80,6 +82,8 @@ struct upgrade_verdict {
 
 /* Reads the output of `kedge status`, which may be NULL or come from a newer release. */
 void upgrade_read_server(const json_t *status, struct running_server *ret_server);
+/* Drops the report of a former peer.  Its claim passes to this member, which then ends it. */
+void upgrade_forget_replaced_peer(struct upgrade_facts *facts);
 /* Returns the first check that fails.  The server must run `version`. */
 enum upgrade_check upgrade_check(const struct upgrade_state *state,
 				 const struct upgrade_facts *facts, const char *version);

@@ -12,6 +12,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#define DPKG_DIR "/var/lib/dpkg"
 #define APT_DIR UPGRADE_DIR "/apt"
 #define APT_CONFIG APT_DIR "/apt.conf"
 #define INCOMING_DIR APT_DIR "/incoming"
@@ -20,7 +21,8 @@
 
 #define UPDATE_TIMEOUT_S 600
 #define DOWNLOAD_TIMEOUT_S 3600 /* the next attempt resumes the file */
-#define DPKG_TIMEOUT_S 300 /* without the start of the server */
+#define DPKG_TIMEOUT_S 120 /* without the start of the server */
+#define OLD_START_S 900 /* as in kedge.service, because there is no other version to try */
 #define SPARE_BYTES ((int64_t)128 * MIB)
 #define SHA256_DIGITS 64
 #define ARGUMENT_BYTES (PACKAGE_VERSION_BYTES + 16)
@@ -78,8 +80,7 @@ void packages_query(struct installed_package *ret_package)
 					  "status=${db:Status-Abbrev} ${Version}\n", "kedge"));
 	*ret_package = (struct installed_package){
 		.is_known = !child.status || child.status == 1,
-		.is_locked =
-			is_locked("/var/lib/dpkg/lock-frontend") || is_locked("/var/lib/dpkg/lock"),
+		.is_locked = is_locked(DPKG_DIR "/lock-frontend") || is_locked(DPKG_DIR "/lock"),
 	};
 	line = strstr(child.output, "status=");
 	if (!line || sscanf(line, "status=%3c %63s", status, ret_package->version) != 2)
@@ -97,18 +98,41 @@ static const char *stored_path(const char *version, char path[PATH_MAX])
 	return path;
 }
 
-bool packages_install(const char *version, int64_t start_s, char why[UPGRADE_TEXT_BYTES])
+static bool dpkg(const char *verb, const char *operand, int64_t start_s,
+		 char why[UPGRADE_TEXT_BYTES])
 {
 	struct upgrade_child child = {.timeout_s = start_s + DPKG_TIMEOUT_S};
-	char path[PATH_MAX], timeout[ARGUMENT_BYTES];
+	char timeout[ARGUMENT_BYTES];
 
 	snprintf(timeout, sizeof(timeout), "KEDGE_START_TIMEOUT=%lld", (long long)start_s);
-	if (upgrade_spawn(&child, WORDS("env", "DEBIAN_FRONTEND=noninteractive", timeout, "dpkg",
-					"--force-confold,downgrade", "--refuse-unsafe-io",
-					"--install", stored_path(version, path))))
+	if (upgrade_spawn(&child,
+			  WORDS("env", "DEBIAN_FRONTEND=noninteractive", timeout, "dpkg",
+				"--force-confold,downgrade", "--refuse-unsafe-io", verb, operand)))
 		return true;
 	fputs(child.output, stderr);
 	return upgrade_child_failed(&child, "", why);
+}
+
+bool packages_install(const char *version, int64_t start_s, char why[UPGRADE_TEXT_BYTES])
+{
+	char path[PATH_MAX];
+
+	return dpkg("--install", stored_path(version, path), start_s, why);
+}
+
+bool packages_revert(const char *version, char why[UPGRADE_TEXT_BYTES])
+{
+	char path[PATH_MAX];
+
+	(void)unlink(UPGRADE_RESERVE);
+	if (dpkg("--unpack", stored_path(version, path), 0, why))
+		return dpkg("--configure", "kedge", OLD_START_S, why);
+	if (is_locked(DPKG_DIR "/lock-frontend"))
+		return false;
+	/* dpkg has no option to skip the scripts of the bad package, which may hang. */
+	(void)unlink(DPKG_DIR "/info/kedge.prerm");
+	(void)unlink(DPKG_DIR "/info/kedge.postrm");
+	return packages_install(version, OLD_START_S, why);
 }
 
 /* --- apt -------------------------------------------------------------------------------------- */
@@ -224,6 +248,17 @@ static bool check_space(const char *path, int64_t bytes, char why[UPGRADE_TEXT_B
 	return false;
 }
 
+/* The upgrade also proceeds on a file system that cannot reserve space. */
+static void reserve(int64_t bytes)
+{
+	const int fd = open(UPGRADE_RESERVE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+	if (fd < 0)
+		return;
+	(void)fallocate(fd, 0, 0, bytes);
+	close(fd);
+}
+
 static bool has_checksum(const char *path, const struct listed_package *package)
 {
 	struct upgrade_child child = {0};
@@ -273,11 +308,15 @@ bool packages_download(struct upgrade_state *state, const char *target, int64_t 
 	(void)upgrade_spawn(&child,
 			    WORDS("find", PACKAGES_DIR, INCOMING_DIR, "-type", "f", "!", "-name",
 				  old.pattern, "!", "-name", new.pattern, "-delete"));
-	bytes = old.bytes + new.bytes + SPARE_BYTES;
+	(void)unlink(UPGRADE_RESERVE);
+	bytes = 2 * old.bytes + new.bytes + SPARE_BYTES;
+	if (!check_space(UPGRADE_DIR, bytes + 2 * database_bytes, why))
+		upgrade_prune_snapshots(state->from);
 	if (!check_space("/usr/bin", bytes, why) ||
 	    !check_space(UPGRADE_DIR, bytes + 2 * database_bytes, why) || !fetch(&old, why) ||
 	    !fetch(&new, why))
 		return false;
+	reserve(old.bytes);
 	if (!upgrade_spawn(&child, WORDS("sync", "-f", PACKAGES_DIR)))
 		return upgrade_child_failed(&child, "The packages cannot be flushed to disk.", why);
 	UPGRADE_SET(state->to, to);

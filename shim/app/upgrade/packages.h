@@ -16,5 +16,7 @@ bool packages_download(struct upgrade_state *state, const char *target, int64_t 
 		       char why[UPGRADE_TEXT_BYTES]);
 /* Installs a stored package, which needs no network.  The server gets `start_s` for its start. */
 bool packages_install(const char *version, int64_t start_s, char why[UPGRADE_TEXT_BYTES]);
+/* The same for the old package, whatever the state and the scripts of the new one. */
+bool packages_revert(const char *version, char why[UPGRADE_TEXT_BYTES]);
 
 #endif

@@ -43,11 +43,17 @@ static const struct upgrade_field state_fields[] = {
 };
 
 static const struct upgrade_field report_fields[] = {
-	REPORT("request", request),    REPORT("name", name),
-	REPORT("version", version),    REPORT("step", step),
-	REPORT("reason", reason),      REPORT("message", message),
-	REPORT("stalled", is_stalled), REPORT("lacks-hub", lacks_hub),
-	REPORT("retries", retries),    {0},
+	REPORT("request", request),
+	REPORT("name", name),
+	REPORT("member-id", member_id),
+	REPORT("version", version),
+	REPORT("step", step),
+	REPORT("reason", reason),
+	REPORT("message", message),
+	REPORT("stalled", is_stalled),
+	REPORT("lacks-hub", lacks_hub),
+	REPORT("retries", retries),
+	{0},
 };
 
 static const char *const step_names[] = {"idle",    "download", "claim",  "snapshot", "arm",

@@ -56,6 +56,7 @@ struct upgrade_state {
 struct upgrade_report {
 	char request[UPGRADE_WORD_BYTES];
 	char name[UPGRADE_WORD_BYTES];
+	char member_id[UPGRADE_WORD_BYTES];
 	char version[PACKAGE_VERSION_BYTES];
 	char step[UPGRADE_WORD_BYTES]; /* the name of a step, or "waiting", "done" or "failed" */
 	char reason[UPGRADE_WORD_BYTES], message[UPGRADE_TEXT_BYTES];

@@ -10,8 +10,10 @@
 #include "shim/app/upkeep/restart_lock.h"
 #include "shim/app/upkeep/site_keys.h"
 #include "shim/app/upkeep/upkeep.h"
+#include "shim/base/base64.h"
 #include "shim/base/clock.h"
 #include "shim/base/small_file.h"
+#include "shim/pair/state.h"
 #include "sync/kube/upgrade_definition.h"
 #include "sync/object/object_json.h"
 
@@ -31,8 +33,8 @@ static const char *const members[] = {"first", "second"};
 static const char *const report_keys[] = {"/kedge/upgrade/first", "/kedge/upgrade/second"};
 
 /* Releases the body. */
-static bool change(const struct upgrade_view *view, const char *method, const char *target,
-		   json_t *body)
+static bool call_api(const struct upgrade_view *view, const char *method, const char *target,
+		     json_t *body)
 {
 	const int status =
 		kube_api_send(&view->api, &(struct kube_call){method, target, body}, NULL);
@@ -53,15 +55,25 @@ static json_t *empty_object(const char *version, const char *kind)
 			 UPGRADE_NAMESPACE);
 }
 
+/* With a resourceVersion, the API server reads from its cache, which only a watch can fill. */
 static bool try_write(const struct upgrade_view *view)
 {
-	return change(view, "PATCH", PROBE APPLY,
-		      empty_object("coordination.k8s.io/v1", "Lease")) &&
-	       change(view, "DELETE", PROBE, NULL);
+	json_t *lease = empty_object("coordination.k8s.io/v1", "Lease"), *stored = NULL;
+	char cached[UPGRADE_WORD_BYTES];
+	bool ok;
+
+	(void)kube_api_send(&view->api, &(struct kube_call){"PATCH", PROBE APPLY, lease}, &stored);
+	snprintf(cached, sizeof(cached), PROBE "?resourceVersion=%s",
+		 object_json_text(stored, "metadata.resourceVersion"));
+	ok = stored && call_api(view, "GET", cached, NULL) && call_api(view, "DELETE", PROBE, NULL);
+	json_decref(lease);
+	json_decref(stored);
+	return ok;
 }
 
 static void read_server(struct upgrade_view *view, struct upgrade_facts *facts)
 {
+	struct member_record member;
 	struct config config;
 	struct machine_survey survey = {.config = &config};
 
@@ -71,6 +83,10 @@ static void read_server(struct upgrade_view *view, struct upgrade_facts *facts)
 			survey.status = survey_ask_server(&survey);
 	}
 	upgrade_read_server(survey.status, &facts->server);
+	if (facts->server.is_pair && pair_state_read(config.data_dir, &member)) {
+		base64_encode(facts->member_id, bytes_of(member.id, PAIR_ID_BYTES), BASE64_URL);
+		base64_encode(facts->peer_id, bytes_of(member.other_id, PAIR_ID_BYTES), BASE64_URL);
+	}
 	UPGRADE_SET(
 		facts->invocation,
 		object_json_text(json_object_get(survey.units, "kedge.service"), "InvocationID"));
@@ -136,6 +152,7 @@ static void read_turn(struct upgrade_view *view, struct upgrade_facts *facts)
 	else
 		facts->turn = TURN_MINE;
 	upgrade_report_decode(peer, &facts->peer);
+	upgrade_forget_replaced_peer(facts);
 	json_decref(holder);
 	json_decref(peer);
 }
@@ -180,10 +197,10 @@ static void define(const struct upgrade_view *view, const struct upgrade_facts *
 	if (!facts->has_consent || !facts->has_api)
 		return;
 	if (!view->object && is_absent(view, NAMESPACE, NULL))
-		(void)change(view, "PATCH", NAMESPACE APPLY, empty_object("v1", "Namespace"));
+		(void)call_api(view, "PATCH", NAMESPACE APPLY, empty_object("v1", "Namespace"));
 	if (view->object ? !object_json_is(view->published, "request", facts->request)
 			 : is_absent(view, CRD, NULL))
-		(void)change(view, "PATCH", CRD APPLY, upgrade_definition());
+		(void)call_api(view, "PATCH", CRD APPLY, upgrade_definition());
 }
 
 bool upgrade_publish(struct upgrade_view *view, const struct upgrade_facts *facts,
@@ -203,7 +220,7 @@ bool upgrade_publish(struct upgrade_view *view, const struct upgrade_facts *fact
 	/* After a conflict, the next run of either member writes the status. */
 	status = view->object ? upgrade_status(view->object, facts, report) : NULL;
 	if (status && !json_object_set_new(view->object, "status", status))
-		(void)change(view, "PUT", OBJECT "/status", json_incref(view->object));
+		(void)call_api(view, "PUT", OBJECT "/status", json_incref(view->object));
 	return true;
 }
 

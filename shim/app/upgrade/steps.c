@@ -8,6 +8,8 @@
 
 #define RESTARTS_MAX 5 /* in one step; the release may be what reboots the machine */
 #define REVERTS_MAX 3 /* for one release, if they are inconclusive */
+#define CRASHES_MAX 2 /* an operator may have caused one restart */
+#define PEER_DEADLINES 5 /* the release may be why the peer is away */
 #define SWITCHOVER_PAUSE_S 20
 #define OUTAGE_S_MAX 120 /* of an API that had worked with the new version */
 #define RECHECK_S 120 /* is short, so that a returning uplink is not taken for a cure */
@@ -242,7 +244,7 @@ static void bring_up(struct upgrade_agent *agent, const char *version, bool need
 		progress->has_restarted = agent->perform(agent, UPGRADE_DO_RESTART_SERVER);
 }
 
-/* A revert would interrupt the only server of the site, and would not bring its peer back. */
+/* A revert would interrupt the only server of the site, and may not bring its peer back. */
 static bool awaits_peer(const struct upgrade_agent *agent)
 {
 	const struct running_server *server = &agent->facts.server;
@@ -260,32 +262,61 @@ static bool commit(struct upgrade_agent *agent)
 	return enter(agent, UPGRADE_REPORT);
 }
 
+/* A member also restarts while it catches up, which is not a crash. */
+static enum upgrade_check track_server(struct upgrade_agent *agent, enum upgrade_check check)
+{
+	struct upgrade_progress *progress = &agent->progress;
+	const struct upgrade_facts *facts = &agent->facts;
+	const bool is_new =
+		facts->invocation[0] && strcmp(progress->invocation, facts->invocation) != 0;
+
+	if (is_new) {
+		UPGRADE_SET(progress->invocation, facts->invocation);
+		progress->crashes += progress->has_served;
+		progress->has_served = false;
+	}
+	progress->has_served |= check > UPGRADE_CHECK_PEER;
+	if (facts->can_write)
+		progress->served_s = facts->now_s;
+	if (check > UPGRADE_CHECK_LEAD && facts->server.is_pair && !agent->state.has_replicated) {
+		agent->state.has_replicated = true;
+		(void)agent->perform(agent, UPGRADE_DO_SAVE);
+	}
+	return is_new ? UPGRADE_CHECK_SERVER : check;
+}
+
+static bool is_hopeless(const struct upgrade_agent *agent)
+{
+	const struct upgrade_progress *progress = &agent->progress;
+
+	return has_lasted(agent, agent->state.deadline_s + progress->extension_s) ||
+	       progress->crashes >= CRASHES_MAX ||
+	       (progress->served_s && agent->facts.now_s - progress->served_s >= OUTAGE_S_MAX);
+}
+
 static bool verify(struct upgrade_agent *agent)
 {
 	struct upgrade_state *state = &agent->state;
 	struct upgrade_progress *progress = &agent->progress;
 	const struct upgrade_facts *facts = &agent->facts;
-	enum upgrade_check check = check_as_leader(agent, state->to);
+	enum upgrade_check check = track_server(agent, upgrade_check(state, facts, state->to));
 
 	bring_up(agent, state->to, false);
-	if (facts->invocation[0] && strcmp(progress->invocation, facts->invocation) != 0) {
-		UPGRADE_SET(progress->invocation, facts->invocation);
-		check = UPGRADE_CHECK_SERVER;
+	if (check == UPGRADE_CHECKS_PASS) {
+		if (facts->now_s - progress->failed_s < state->settle_s)
+			return false;
+		if (agent->perform(agent, UPGRADE_DO_TEST_AGENT))
+			return commit(agent);
+		check = UPGRADE_CHECK_AGENT;
 	}
-	if (facts->can_write)
-		progress->served_s = facts->now_s;
-	if (check > UPGRADE_CHECK_LEAD && facts->server.is_pair && !state->has_replicated) {
-		state->has_replicated = true;
-		(void)agent->perform(agent, UPGRADE_DO_SAVE);
-	}
-	if (check == UPGRADE_CHECKS_PASS)
-		return facts->now_s - progress->failed_s >= state->settle_s && commit(agent);
 	progress->failed_s = facts->now_s;
-	if (check == UPGRADE_CHECK_PEER && awaits_peer(agent))
-		progress->since_s = facts->now_s;
-	if (!has_lasted(agent, state->deadline_s) &&
-	    (!progress->served_s || facts->now_s - progress->served_s < OUTAGE_S_MAX))
+	if (awaits_peer(agent) && !has_lasted(agent, PEER_DEADLINES * state->deadline_s))
+		progress->extension_s = facts->now_s - progress->since_s;
+	if (!is_hopeless(agent)) {
+		if (check == UPGRADE_CHECK_LEAD)
+			switch_over(agent);
 		return false;
+	}
 	state->failed_check = check;
 	return begin_revert(agent, upgrade_check_failure(check),
 			    check == UPGRADE_CHECK_PROBLEMS ? facts->server.problems : "");

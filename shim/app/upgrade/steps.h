@@ -23,17 +23,20 @@ enum upgrade_action {
 	UPGRADE_DO_START_UNITS,
 	UPGRADE_DO_RESTART_SERVER,
 	UPGRADE_DO_READ_JOURNAL, /* into `output` */
+	UPGRADE_DO_TEST_AGENT,	 /* of the new package */
 	UPGRADE_DO_FLUSH,	 /* makes the installed files durable */
 };
 
 /* What a process remembers about the current step. */
 struct upgrade_progress {
 	bool has_begun;
-	int64_t since_s;  /* the deadline counts from this time */
-	int64_t failed_s; /* when a check last failed */
-	int64_t served_s; /* when a write last succeeded, or 0 */
+	int64_t since_s;     /* the deadline counts from this time */
+	int64_t extension_s; /* of the deadline, while the peer is away */
+	int64_t failed_s;    /* when a check last failed */
+	int64_t served_s;    /* when a write last succeeded, or 0 */
 	int64_t next_switchover_s, next_install_s;
-	int installs;
+	int installs, crashes;
+	bool has_served; /* the current process of the server has been in sync with its peer */
 	bool has_baseline, has_started_units, has_restarted, is_reverted;
 	char invocation[UPGRADE_WORD_BYTES];
 };

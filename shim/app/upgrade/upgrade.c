@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/upgrade/upgrade.h"
 
-#include "shim/app/cli/location.h"
 #include "shim/app/cli/verb.h"
 #include "shim/app/config/config_values.h"
 #include "shim/app/machine/upgrade_source.h"
@@ -14,6 +13,7 @@
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
+#include "sync/object/object_json.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,10 +24,7 @@
 #include <unistd.h>
 
 #define LOCK_FILE "/run/kedge-upgrade.lock"
-#define SELF(...) WORDS(UPGRADE_SUPERVISOR, __VA_ARGS__, "--config-file=" SERVICE_CONFIG_FILE)
 #define POLL_S 3
-#define OLD_START_S 900 /* as in kedge.service */
-#define SNAPSHOT_TIMEOUT_S 1800
 #define JOURNAL_LINES 20
 #define DURATION_S_MAX 86400
 
@@ -66,6 +63,21 @@ static bool read_journal(char text[UPGRADE_TEXT_BYTES])
 	return true;
 }
 
+/* Only a visit could replace a release that cannot read the next request. */
+static bool test_agent(const struct upgrade_facts *facts)
+{
+	struct upgrade_child child = {0};
+	bool ok = upgrade_spawn(&child, WORDS("systemctl", "cat", UPGRADE_TIMER,
+					      "kedge-upgrade.service")) &&
+		  upgrade_spawn(&child, WORDS("/usr/bin/kedge", "upgrade", "run", "--output=json"));
+	json_t *report = json_loads(strchr(child.output, '{'), JSON_DISABLE_EOF_CHECK, NULL);
+
+	ok = ok && object_json_is(report, "installed", facts->package.version) &&
+	     object_json_is(report, "requested", facts->target);
+	json_decref(report);
+	return ok;
+}
+
 static bool dispatch(struct upgrade_agent *agent, enum upgrade_action action)
 {
 	const struct upgrade_view *view = agent->context;
@@ -87,17 +99,13 @@ static bool dispatch(struct upgrade_agent *agent, enum upgrade_action action)
 	case UPGRADE_DO_END_CLAIM:
 		return restart_lock_end_claim(view->holder);
 	case UPGRADE_DO_SWITCHOVER:
-		return upgrade_spawn(&child, SELF("pair", "switchover"));
+		return upgrade_spawn(&child, OLD_KEDGE("pair", "switchover"));
 	case UPGRADE_DO_SNAPSHOT:
-		child.timeout_s = SNAPSHOT_TIMEOUT_S;
-		return upgrade_spawn(&child, SELF("snapshot", "save", UPGRADE_DIR "/snapshots",
-						  "--keep=2")) ||
-		       upgrade_child_failed(&child, "The snapshot cannot be saved.", agent->output);
+		return upgrade_save_snapshot(state->from, agent->output);
 	case UPGRADE_DO_INSTALL_NEW:
 		return packages_install(state->to, state->deadline_s, agent->output);
 	case UPGRADE_DO_INSTALL_OLD:
-		/* The old version may need longer than the deadline, and there is no other. */
-		return packages_install(state->from, OLD_START_S, agent->output);
+		return packages_revert(state->from, agent->output);
 	case UPGRADE_DO_START_UNITS:
 		return upgrade_start_units(state->step == UPGRADE_REVERT);
 	case UPGRADE_DO_RESTART_SERVER:
@@ -105,6 +113,8 @@ static bool dispatch(struct upgrade_agent *agent, enum upgrade_action action)
 				     WORDS("systemctl", "restart", "--no-block", "kedge.service"));
 	case UPGRADE_DO_READ_JOURNAL:
 		return read_journal(agent->output);
+	case UPGRADE_DO_TEST_AGENT:
+		return test_agent(&agent->facts);
 	case UPGRADE_DO_FLUSH:
 		return upgrade_spawn(&child,
 				     WORDS("sync", "-f", "/usr/bin", "/etc", "/var/lib/dpkg"));
@@ -134,7 +144,8 @@ static int take_lock(int flags)
 
 static int cannot_load(void)
 {
-	return verb_cannot(strerror(errno), "read the state in " UPGRADE_DIR);
+	return verb_cannot("the file is damaged. Install a working package, and delete the file",
+			   "read " UPGRADE_DIR "/state.json");
 }
 
 static int supervise(struct upgrade_agent *agent)

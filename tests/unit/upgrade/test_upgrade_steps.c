@@ -20,7 +20,16 @@
 #define LISTING "kedge | 0.8.0 |\nkedge | 0.7.2 |\nkedge | 0.6.2 |\nkedge | 0.6.1 |\n"
 
 /* What is wrong with the release NEW. */
-enum flaw { FLAWLESS, CANNOT_START, CANNOT_SYNC, CANNOT_LEAD, RAISES_PROBLEM, CRASHES, FLAW_COUNT };
+enum flaw {
+	FLAWLESS,
+	CANNOT_START,
+	CANNOT_SYNC,
+	CANNOT_LEAD,
+	RAISES_PROBLEM,
+	CRASHES,
+	BREAKS_AGENT,
+	FLAW_COUNT,
+};
 
 struct simulated_machine {
 	struct upgrade_agent agent;
@@ -28,6 +37,7 @@ struct simulated_machine {
 	struct upgrade_report report;
 	struct installed_package package;
 	bool has_supervisor, has_snapshot, is_flushed, refuses;
+	char id;
 	int64_t off_until_s;
 	int boots, downloads, installs, reverts, saves;
 };
@@ -99,6 +109,9 @@ static void observe(int i)
 		      : site.holder == K3S  ? TURN_OF_K3S
 		      : site.holder == i    ? TURN_MINE
 					    : TURN_OF_PEER;
+	facts->member_id[0] = machine->id;
+	facts->peer_id[0] = site.machines[!i].id;
+	upgrade_forget_replaced_peer(facts);
 }
 
 static void maybe_cut_power(void)
@@ -158,7 +171,7 @@ static bool act(int i, enum upgrade_action action)
 		site.holder = site.holder == NOBODY ? i : site.holder;
 		return site.holder == i;
 	case UPGRADE_DO_END_CLAIM:
-		assert_int_equal(site.holder, i);
+		assert_true(site.holder == i || site.machines[!i].disk.step < UPGRADE_CLAIM);
 		site.holder = NOBODY;
 		break;
 	case UPGRADE_DO_SWITCHOVER:
@@ -178,6 +191,8 @@ static bool act(int i, enum upgrade_action action)
 	case UPGRADE_DO_READ_JOURNAL:
 		UPGRADE_SET(machine->agent.output, "\njournal");
 		break;
+	case UPGRADE_DO_TEST_AGENT:
+		return !has_flaw(i, BREAKS_AGENT);
 	case UPGRADE_DO_FLUSH:
 		machine->is_flushed = true;
 		break;
@@ -258,6 +273,7 @@ static void replace(struct simulated_machine *machine)
 	*machine = (struct simulated_machine){
 		.package = {.is_known = true, .version = OLD, .is_configured = true},
 		.is_flushed = true,
+		.id = (char)(machine->id ? 'b' : 'a'),
 		.report = machine->report};
 }
 
@@ -456,9 +472,9 @@ static void the_only_serving_member_is_not_interrupted(void **unused)
 	for (enum upgrade_step step = UPGRADE_CLAIM; step <= UPGRADE_VERIFY; step++) {
 		begin(2, FLAWLESS);
 		reach(first, step);
-		for (int i = 0; step == UPGRADE_VERIFY && i < 2; i++)
+		for (int i = 0; step == UPGRADE_VERIFY && i < 3; i++)
 			tick();
-		cut_power(second, HOUR_S);
+		cut_power(second, HOUR_S / 2);
 		assert_settles_at(NEW);
 		assert_int_equal(first->reverts, 0);
 	}
@@ -473,7 +489,45 @@ static void an_outage_of_the_api_does_not_last_until_the_deadline(void **unused)
 	reach(first, UPGRADE_VERIFY);
 	installed_s = site.now_s;
 	reach(first, UPGRADE_REVERT);
-	assert_in_range(site.now_s - installed_s, 120, 180);
+	assert_in_range(site.now_s - installed_s, 120, 210);
+}
+
+static void a_spare_without_an_agent_inherits_neither_claim_nor_result(void **unused)
+{
+	(void)unused;
+	for (int is_done = 0; is_done < 2; is_done++) {
+		begin(2, FLAWLESS);
+		reach(second, UPGRADE_VERIFY);
+		pass_hours(is_done);
+		replace(second);
+		second->refuses = true;
+		tick();
+		assert_int_equal(site.holder, NOBODY);
+		assert_status("", "WaitingForPeer");
+	}
+}
+
+static void two_crashes_count_even_if_the_server_then_lasts(void **unused)
+{
+	(void)unused;
+	begin(1, CRASHES);
+	reach(first, UPGRADE_VERIFY);
+	for (int i = 0; i < 7; i++)
+		tick();
+	site.flaw = FLAWLESS;
+	assert_settles_at(OLD);
+}
+
+static void the_wait_for_the_peer_ends(void **unused)
+{
+	(void)unused;
+	begin(2, FLAWLESS);
+	reach(first, UPGRADE_VERIFY);
+	while (!first->disk.has_replicated)
+		tick();
+	cut_power(second, INT32_MAX);
+	reach(first, UPGRADE_IDLE);
+	assert_status("", "Inconclusive");
 }
 
 static void reboots_cannot_prolong_the_verification(void **unused)
@@ -560,6 +614,9 @@ int main(void)
 		cmocka_unit_test(a_failure_that_the_old_version_shares_is_retried_twice),
 		cmocka_unit_test(the_only_serving_member_is_not_interrupted),
 		cmocka_unit_test(an_outage_of_the_api_does_not_last_until_the_deadline),
+		cmocka_unit_test(a_spare_without_an_agent_inherits_neither_claim_nor_result),
+		cmocka_unit_test(two_crashes_count_even_if_the_server_then_lasts),
+		cmocka_unit_test(the_wait_for_the_peer_ends),
 		cmocka_unit_test(reboots_cannot_prolong_the_verification),
 		cmocka_unit_test(failed_preparations_back_off_and_heal),
 		cmocka_unit_test(
