@@ -31,6 +31,7 @@ start_network() {
 
 stop_network() {
 	registry down
+	end_process "$work/www.pid" TERM
 	end_process "$work/dhcp.pid" TERM
 	end_process "$work/router.pid" TERM
 	rm -f "$work/no-route"

@@ -35,17 +35,17 @@ lease_holders() {
 		jq -ern '[input.items[].spec.holderIdentity | select(startswith("apiserver") | not) | split("_")[0]] | unique[]'
 }
 
-# write_once ADDRESS : creates a ConfigMap, and records its name if the API server acknowledges it.
+# write_once ADDRESS : creates a ConfigMap, and records its name and the time if the API server acknowledges it.
 write_once() {
 	local name
 	name=write-$(date +%s%N)
 	api "$1" /api/v1/namespaces/default/configmaps --connect-timeout 1 --max-time 3 --output /dev/null \
-		--json "{\"metadata\": {\"name\": \"$name\"}}" && echo "$name" >>"$work/acknowledged"
+		--json "{\"metadata\": {\"name\": \"$name\"}}" && echo "$name $(now_ms)" >>"$work/acknowledged"
 }
 
-# Writes at the virtual IP twice a second, until the scenario ends, and for at most an hour.
+# Writes at the virtual IP twice a second, until the scenario ends, and for at most two hours.
 start_client() {
-	local scenario=$BASHPID deadline=$((SECONDS + 3600))
+	local scenario=$BASHPID deadline=$((SECONDS + 7200))
 	on first tar -C /var/lib/rancher/k3s/server/tls -c server-ca.crt client-admin.{crt,key} | tar -x -C "$work"
 	: >"$work/acknowledged"
 	retry 60 write_once "$VIRTUAL_IP" || return
@@ -55,8 +55,14 @@ start_client() {
 	done >/dev/null 2>&1 &
 }
 
+# write_gaps COUNT : describes the writes that followed that many earlier ones.
+write_gaps() {
+	tail -n "+$1" "$work/acknowledged" | awk 'NR > 1 && $2 - last > gap { gap = $2 - last } { last = $2 }
+		END { printf "%d writes were acknowledged, and the longest gap between two was %.1f s\n", NR - 1, gap / 1000 }'
+}
+
 has_all_writes() { # NAME
-	sort "$work/acknowledged" >"$work/expected"
+	cut -d ' ' -f 1 "$work/acknowledged" | sort >"$work/expected"
 	api "$(address_of "$1")" /api/v1/namespaces/default/configmaps | jq -r '.items[].metadata.name' | sort >"$work/found"
 	[ -s "$work/expected" ] && prints_nothing comm -23 "$work/expected" "$work/found"
 }
