@@ -48,8 +48,9 @@ def refusals(host: Host) -> None:
     host.fails("PATH=/nowhere /root/old setup k3s", "kedge serve --config-file")
     host.fails("/root/old setup k3s --vrrp-id 3", "applies only")
     host.fails("/root/old setup remove", "has not installed itself")
-    host.fails("unshare -m sh -c 'mount -t tmpfs -o noexec,mode=755 none /opt; mount -t tmpfs none /var/opt;"
-               "/root/old setup server'", "no directory for the program")
+    host.fails("unshare -m sh -c 'mount -t tmpfs -o noexec,mode=755 none /opt; "
+               "mount -t tmpfs -o mode=775,gid=50 none /var/opt; /root/old setup server'",
+               "no directory for the program")
     host.sh("systemctl mask kedge")
     host.fails("/root/old setup server", "unmask")
     host.sh("systemctl unmask kedge; /root/old setup show kedge.service >/etc/systemd/system/kedge.service")
@@ -100,7 +101,10 @@ def upgrade(host: Host) -> None:
     broken = "/etc/systemd/system/kedge-witness.service.d/broken.conf"
     host.write(broken, "[Service]\nEnvironment=WITNESS_LISTEN=127.0.0.1:2379\nRestart=no\n")
     host.fails("/root/new setup server", "kedge-witness does not start")
-    host.sh(f"rm {broken}; /root/new setup k3s")
+    host.write(broken, "[Service]\nRuntimeMaxSec=2\n")
+    host.fails("echo >>/root/new; /root/new setup server", "kedge-witness does not")
+    holds(host, "failed upgrades keep the last good program", "cmp /root/old /opt/bin/kedge.previous")
+    host.sh(f"rm {broken}; systemctl daemon-reload; systemctl restart kedge-witness; /root/new setup k3s")
     for unit in ("kedge", "kedge-witness"):
         runs(host, unit, "/root/new")
     holds(host, "an upgrade keeps masks and settings, and removes old units", "grep mine /etc/kedge/kedge.yaml;"
@@ -118,13 +122,16 @@ def remove(host: Host) -> None:
 
 
 def move_to_package(host: Host) -> None:
-    host.sh(f"umount -l /usr; /root/old setup k3s; cd {os.getcwd()}/deploy/systemd;"
+    holds(host, "the set-up notices that k3s names an earlier path",
+          "umount -l /usr; /root/old setup server | grep 'kedge setup k3s'")
+    host.sh(f"/root/old setup k3s; cd {os.getcwd()}/deploy/systemd;"
             "cp *.{service,socket,timer,path,target} /usr/lib/systemd/system; install /root/new /usr/bin/kedge;"
             "/usr/bin/kedge setup remove")
     runs(host, "kedge", "/root/new")
     holds(host, "the package takes over", f"rmdir {UNITS}; test /usr/local/bin/kedge -ef /usr/bin/kedge;"
           "test -e /etc/systemd/system/timers.target.wants/kedge-snapshot.timer")
     holds(host, "another binary does not shadow the package", f"/root/old setup k3s; test ! -e {UNITS}")
+    host.fails("install /root/old /usr/bin/kedge; /usr/bin/kedge setup server", "instead of /usr/bin/kedge")
 
 
 def old_image(host: Host) -> None:

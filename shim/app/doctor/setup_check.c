@@ -53,7 +53,7 @@ void setup_check(const struct machine_survey *survey)
 	/* The regular checks leave the rest out, so that an upgrade raises no alert. */
 	if (survey->memory || !survey->is_set_up || !host_file_read(K3S_UNIT_DROP_IN, unit))
 		return;
-	if (!strstr(unit, K3S_GUARD_COMMAND) || !k3s_is_guarded())
+	if (!k3s_is_guarded() || k3s_guard_lacks_program())
 		report_gap(survey, "a reinstalled k3s would start an empty cluster, and a rotated "
 				   "token could keep k3s from starting");
 	else if (systemctl_state(json_object_get(survey->units, "k3s.service")) == UNIT_RUNNING &&

@@ -9,6 +9,7 @@
 #include <glob.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define OR_ACCEPT ". To use the current settings instead, run `kedge setup k3s`"
 #define OR_LEAVE ". To leave kedge on purpose, delete " K3S_GUARD_FILE
@@ -19,6 +20,20 @@ bool k3s_is_guarded(void)
 
 	return user_path_exists(K3S_GUARD_FILE) && host_file_read(K3S_UNIT_DROP_IN, unit) &&
 	       strstr(unit, K3S_GUARD_COMMAND);
+}
+
+bool k3s_guard_lacks_program(void)
+{
+	char unit[HOST_FILE_BYTES];
+	char *command =
+		host_file_read(K3S_UNIT_DROP_IN, unit) ? strstr(unit, K3S_GUARD_COMMAND) : NULL;
+	const char *space;
+
+	if (!command)
+		return false;
+	command[strcspn(command, " ")] = 0;
+	space = strrchr(unit, ' ');
+	return space && space[1] == '/' && access(space + 1, X_OK);
 }
 
 /* --- tokens ----------------------------------------------------------------------------------- */

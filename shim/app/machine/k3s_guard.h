@@ -33,6 +33,8 @@
 #define K3S_NAME_BYTES 64
 
 bool k3s_is_guarded(void);
+/* Whether the drop-in file of k3s names a kedge that has been removed or moved. */
+bool k3s_guard_lacks_program(void);
 
 enum k3s_course {
 	K3S_HAS_ENDPOINT,

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -28,6 +27,12 @@ bool program_path_find(const char *name, char ret_path[PATH_MAX])
 }
 
 /* Some units run the program as root, and others as the user kedge. */
+bool program_path_has_safe_mode(const struct stat *file)
+{
+	return !file->st_uid && !(file->st_gid && file->st_mode & S_IWGRP) &&
+	       (file->st_mode & (S_IWOTH | S_IXOTH)) == S_IXOTH;
+}
+
 bool program_path_is_usable(const char *directory)
 {
 	struct statvfs mount;
@@ -43,7 +48,7 @@ bool program_path_is_usable(const char *directory)
 		if (lstat(part, &found) && errno == ENOENT)
 			break;
 		if (stat(part, &found) || statvfs(part, &mount) || !S_ISDIR(found.st_mode) ||
-		    found.st_uid || (found.st_mode & (S_IWOTH | S_IXOTH)) != S_IXOTH)
+		    !program_path_has_safe_mode(&found))
 			return false;
 	}
 	return !(mount.f_flag & (ST_RDONLY | ST_NOEXEC));

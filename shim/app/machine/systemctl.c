@@ -77,7 +77,7 @@ json_t *systemctl_show(const char *const *units)
 	static const char properties[] =
 		"--property=LoadState,ActiveState,SubState,UnitFileState,Result,ExecMainStatus,Job,"
 		"NRestarts,InvocationID,User,Group,SupplementaryGroups,Environment,"
-		"EnvironmentFiles";
+		"EnvironmentFiles,MainPID";
 	const char *words[SHOW_WORDS_MAX + 1] = {"systemctl", "show", properties};
 	struct buffer output = BUFFER_INIT(SHOW_BYTES_MAX);
 	json_t *all = NULL;

@@ -7,6 +7,7 @@
 #include "shim/app/machine/program_path.h"
 #include "shim/app/machine/systemctl.h"
 #include "shim/app/setup/installed_files.h"
+#include "shim/app/setup/program_change.h"
 #include "shim/app/setup/programs.h"
 #include "shim/app/twin/child.h"
 #include "shim/base/replace_file.h"
@@ -101,8 +102,7 @@ static bool has_copy(const struct installation *installation, const char *direct
 	char path[PATH_MAX];
 	struct stat file;
 	const bool is_same = !lstat(program_in(directory, path), &file) && S_ISREG(file.st_mode) &&
-			     !file.st_uid && (file.st_mode & (S_IWOTH | S_IXOTH)) == S_IXOTH &&
-			     !access(path, X_OK) &&
+			     program_path_has_safe_mode(&file) && !access(path, X_OK) &&
 			     !small_file_take(open(path, O_RDONLY | O_CLOEXEC), &copy) &&
 			     bytes_equal(buffer_bytes(&copy), buffer_bytes(&installation->program));
 
@@ -156,18 +156,22 @@ void installation_fini(struct installation *installation)
 
 /* --- installing ------------------------------------------------------------------------------- */
 
-/* With SELinux, files inherit the label of their directory, and systemd needs the usual ones. */
-static bool make_directory_like(const struct setup *setup, const char *path, const char *model)
+/* With SELinux, systemd needs the usual labels.  Some file systems have one label for all files. */
+static void copy_label(const struct setup *setup, const char *path, const char *model)
 {
 	char label[NAME_MAX];
 	const ssize_t size = getxattr(model, LABEL_ATTRIBUTE, label, sizeof(label));
 
-	if (setup->is_dry_run)
-		return true;
-	if (!setup_make_directory(path, 0755))
-		return false;
-	if (size > 0) /* This fails on a file system that has one label for all files. */
+	if (size > 0 && !setup->is_dry_run)
 		(void)setxattr(path, LABEL_ATTRIBUTE, label, (size_t)size, 0);
+}
+
+/* New files inherit the label of their directory. */
+static bool make_directory_like(const struct setup *setup, const char *path, const char *model)
+{
+	if (!setup->is_dry_run && !setup_make_directory(path, 0755))
+		return false;
+	copy_label(setup, path, model);
 	return true;
 }
 
@@ -179,8 +183,12 @@ static bool install_program(struct setup *setup)
 	const struct file_replacement file = {
 		.path = program_in(directory, path), .suffix = PART_ENDING, .mode = 0755};
 
-	if (installation->has_program)
+	if (installation->has_program) {
+		copy_label(setup, path, PACKAGED_DIRECTORY); /* mv keeps the label of /root. */
 		return true;
+	}
+	if (!program_change_begin(setup, path))
+		return false;
 	setup_say(setup, SETUP_CHANGES, "Install this program as %s.", path);
 	if (!make_directory_like(setup, directory, PACKAGED_DIRECTORY))
 		return false;
@@ -275,8 +283,10 @@ static bool install(struct setup *setup)
 	     make_directory_like(setup, installation->unit_directory, LOCAL_UNITS) &&
 	     managed_files_write(setup, &files) && create_user(setup) &&
 	     create_state_directories(setup) && units_reload(setup);
-	if (ok)
+	if (ok) {
 		repair_links(setup);
+		installed_files_report_overrides(setup);
+	}
 	managed_files_fini(&files);
 	return ok;
 }
@@ -327,6 +337,8 @@ static void say_how_to_run(struct setup *setup)
 
 bool installation_finish(struct setup *setup)
 {
+	char path[PATH_MAX];
+
 	for (const char *const *unit = services; *unit; unit++)
 		if (!unit_refresh(setup, *unit))
 			return false;
@@ -336,7 +348,9 @@ bool installation_finish(struct setup *setup)
 		setup_say(setup, SETUP_CHOICES,
 			  "The services do not run this copy of kedge, because their units come "
 			  "from a package or were installed by hand.");
-	return true;
+	return setup->installation.is_foreign ||
+	       program_change_verify(setup,
+				     program_in(setup->installation.program_directory, path));
 }
 
 /* --- removing --------------------------------------------------------------------------------- */
@@ -361,6 +375,9 @@ static bool remove_program(struct setup *setup)
 
 	if ((has_package && !strcmp(directory, PACKAGED_DIRECTORY)) || access(directory, W_OK))
 		return true;
+	snprintf(path, sizeof(path), "%s/kedge" PREVIOUS_ENDING, directory);
+	if (!setup->is_dry_run)
+		unlink(path);
 	program_in(directory, path);
 	if (has_package)
 		setup_say(setup, SETUP_CHANGES, "Replace %s with a link to " PACKAGED_PROGRAM ".",

@@ -9,6 +9,7 @@
 #include <glob.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define PROFILE_FILE "/etc/profile.d/kedge.sh"
 /* Other releases read these two lines, so they must not change. */
@@ -82,4 +83,21 @@ void installed_files_describe_unneeded(const struct installation *installation,
 		if (!managed_files_text(files, found.gl_pathv[i]).size)
 			managed_files_add(files, found.gl_pathv[i], NULL);
 	globfree(&found);
+}
+
+void installed_files_report_overrides(struct setup *setup)
+{
+	char path[PATH_MAX];
+	struct stat found;
+
+	if (!strcmp(setup->installation.unit_directory, LOCAL_UNITS))
+		return;
+	for (const struct embedded_file *file = embedded_files; file->name; file++) {
+		snprintf(path, sizeof(path), LOCAL_UNITS "/%s", file->name);
+		if (!stat(path, &found) && S_ISREG(found.st_mode))
+			setup_say(setup, SETUP_CHOICES,
+				  "Your %s overrides the unit of this release. Delete it unless "
+				  "you need it.",
+				  path);
+	}
 }

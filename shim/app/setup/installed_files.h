@@ -22,5 +22,7 @@ void installed_files_describe(const struct installation *installation, struct ma
 /* Plans the removal of each installed file that is not in `files` yet, except for the record. */
 void installed_files_describe_unneeded(const struct installation *installation,
 				       struct managed_files *files);
+/* Names the installed units that have no effect, because the operator has a copy of them. */
+void installed_files_report_overrides(struct setup *setup);
 
 #endif

@@ -2,12 +2,21 @@
 /* setup_service.c - `kedge setup server`, `witness`, `remove` and `show`. */
 #include "shim/app/cli/verb.h"
 #include "shim/app/config/embedded_files.h"
+#include "shim/app/machine/k3s_guard.h"
+#include "shim/app/setup/installed_files.h"
+#include "shim/app/setup/program_change.h"
 #include "shim/app/setup/programs.h"
 
 /* These commands upgrade kedge, so they must not succeed while another program keeps running. */
-static bool check_program(const struct installation *installation)
+static bool check_program(struct setup *setup)
 {
-	return !installation->is_foreign || installation->has_program ||
+	const struct installation *installation = &setup->installation;
+
+	if (installation->is_foreign && installation->has_program) {
+		installed_files_report_overrides(setup);
+		return installation->has_record || program_change_verify(setup, PACKAGED_PROGRAM);
+	}
+	return !installation->is_foreign ||
 	       setup_fail("another copy of kedge is installed. If it is from a package, use the "
 			  "package manager. If you have copied its units to " LOCAL_UNITS
 			  ", delete those files and repeat the command");
@@ -16,18 +25,21 @@ static bool check_program(const struct installation *installation)
 int setup_server_run(const struct invocation *call)
 {
 	struct setup setup;
-	const bool ok = setup_begin(&setup, call) && check_program(&setup.installation) &&
+	const bool ok = setup_begin(&setup, call) && check_program(&setup) &&
 			installation_apply_server(&setup) && unit_bring_up(&setup, "kedge") &&
 			installation_finish(&setup);
 
+	if (ok && k3s_guard_lacks_program())
+		setup_say(&setup, SETUP_NEXT_STEPS,
+			  "Run `kedge setup k3s`, because the settings of k3s still name the old "
+			  "path of kedge.");
 	return setup_end(&setup, ok);
 }
 
 int setup_witness_run(const struct invocation *call)
 {
 	struct setup setup;
-	const bool ok = setup_begin_without_server(&setup, call) &&
-			check_program(&setup.installation) &&
+	const bool ok = setup_begin_without_server(&setup, call) && check_program(&setup) &&
 			installation_apply(&setup, "kedge-witness.service") &&
 			unit_bring_up(&setup, "kedge-witness") && installation_finish(&setup);
 
