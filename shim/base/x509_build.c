@@ -30,9 +30,18 @@ static bool set_serial(X509 *certificate, struct bytes serial)
 
 static bool add_name(X509 *certificate, const char *attribute, const char *value)
 {
-	return !value ||
-	       X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), attribute,
-					  MBSTRING_ASC, (const uint8_t *)value, -1, -1, 0);
+	X509_NAME *subject;
+	bool ok;
+
+	if (!value)
+		return true;
+	subject = X509_NAME_dup(X509_get_subject_name(certificate));
+	ok = subject &&
+	     X509_NAME_add_entry_by_txt(subject, attribute, MBSTRING_ASC, (const uint8_t *)value,
+					-1, -1, 0) &&
+	     X509_set_subject_name(certificate, subject);
+	X509_NAME_free(subject);
+	return ok;
 }
 
 /* Counts in days, because time_t may have only 32 bits. */

@@ -6,6 +6,7 @@
 #include "shim/base/small_file.h"
 #include "shim/base/user_path.h"
 #include "shim/base/x509_build.h"
+#include "shim/base/x509_name.h"
 #include "shim/net/tls_internal.h"
 
 #include <arpa/inet.h>
@@ -195,12 +196,12 @@ static enum err make(const char *folder, const struct order *order, const struct
 static bool is_issued_by_kedge(const X509 *certificate, const struct order *order)
 {
 	const ASN1_TIME *end = X509_get0_notAfter(certificate);
-	char name[64] = "";
+	char *name = NULL;
+	bool has_name =
+		x509_common_name(certificate, &name) && name && !strcmp(name, order->common_name);
 
-	X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, name,
-				  sizeof(name));
-	return !strcmp(name, order->common_name) &&
-	       !ASN1_TIME_cmp_time_t(X509_get0_notBefore(certificate), 0) &&
+	free(name);
+	return has_name && !ASN1_TIME_cmp_time_t(X509_get0_notBefore(certificate), 0) &&
 	       bytes_equal(bytes_of(ASN1_STRING_get0_data(end), (size_t)ASN1_STRING_length(end)),
 			   BYTES_LITERAL(NEVER));
 }

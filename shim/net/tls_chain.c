@@ -5,6 +5,12 @@
 #include <openssl/x509v3.h>
 #include <stdbool.h>
 
+#if OPENSSL_VERSION_MAJOR >= 4
+#define CONST_SINCE_4 const
+#else
+#define CONST_SINCE_4
+#endif
+
 #define SECURITY_LEVEL 1 /* 80 bits: RSA from 1024, no SHA-1, as in Go */
 
 struct search {
@@ -61,7 +67,8 @@ static int judge_one(X509 *certificate, int place)
 /* --- one way ---------------------------------------------------------------------------------- */
 
 /* The way is known; key identifiers that changed with a renewal say nothing against it. */
-static int on_check_issued(X509_STORE_CTX *context, X509 *certificate, X509 *issuer)
+static int on_check_issued(X509_STORE_CTX *context, CONST_SINCE_4 X509 *certificate,
+			   CONST_SINCE_4 X509 *issuer)
 {
 	(void)context;
 	return names_are_equal(X509_get_issuer_name(certificate), X509_get_subject_name(issuer));

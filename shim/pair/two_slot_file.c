@@ -13,7 +13,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-static const char magic[8] = "kedgslot"; /* without its NUL */
+static const char magic[8] = {'k', 'e', 'd', 'g', 's', 'l', 'o', 't'};
 #define HEAD_BYTES (SLOT_BYTES - SLOT_CONTENTS_BYTES_MAX)
 
 static enum err failed(char *problem, const char *what, const char *path)

@@ -73,18 +73,20 @@ bool key_fingerprint(EVP_PKEY *key, uint8_t ret_fingerprint[KEY_FINGERPRINT_BYTE
 bool request_make(EVP_PKEY *key, const char *name, struct buffer *der)
 {
 	X509_REQ *request = X509_REQ_new();
-	X509_NAME *subject = request ? X509_REQ_get_subject_name(request) : NULL;
+	X509_NAME *subject = X509_NAME_new();
 	uint8_t *data = NULL;
 	int size = 0;
-	bool ok = request && X509_REQ_set_version(request, X509_REQ_VERSION_1) &&
+	bool ok = request && subject && X509_REQ_set_version(request, X509_REQ_VERSION_1) &&
 		  X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const uint8_t *)name, -1,
 					     -1, 0) &&
+		  X509_REQ_set_subject_name(request, subject) &&
 		  X509_REQ_set_pubkey(request, key) && X509_REQ_sign(request, key, EVP_sha256());
 
 	if (ok)
 		size = i2d_X509_REQ(request, &data);
 	ok = ok && size > 0 && buffer_append(der, bytes_of(data, (size_t)size));
 	OPENSSL_free(data);
+	X509_NAME_free(subject);
 	X509_REQ_free(request);
 	return ok;
 }

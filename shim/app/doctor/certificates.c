@@ -94,7 +94,7 @@ static void judge_dates(struct doctor *doctor, const char *option, const char *p
 	char name[256] = "";
 
 	X509_NAME_oneline(X509_get_subject_name(certificate), name, sizeof(name));
-	if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0) {
+	if (ASN1_TIME_cmp_time_t(X509_get0_notBefore(certificate), time(NULL)) > 0) {
 		findings_say(doctor->findings, FINDING_WRONG, option,
 			     "check the clock; if it is correct, issue a new certificate",
 			     "%s (%s) is not valid yet, so clients reject it", path, name);

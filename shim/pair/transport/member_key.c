@@ -53,7 +53,8 @@ static EVP_PKEY *key_read(struct bytes pem)
 	return key;
 }
 
-static bool fingerprint(X509_PUBKEY *public_key, uint8_t ret_fingerprint[KEY_FINGERPRINT_BYTES])
+static bool fingerprint(const X509_PUBKEY *public_key,
+			uint8_t ret_fingerprint[KEY_FINGERPRINT_BYTES])
 {
 	uint8_t *der = NULL;
 	int size = i2d_X509_PUBKEY(public_key, &der);

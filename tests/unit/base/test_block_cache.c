@@ -21,7 +21,7 @@ static int start(void **unused)
 	return 0;
 }
 
-static int stop(void **unused)
+static int tear_down(void **unused)
 {
 	(void)unused;
 	block_cache_stop();
@@ -99,11 +99,11 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_a_freed_block_is_reused_or_poisoned, start,
-						stop),
-		cmocka_unit_test_setup_teardown(test_each_block_is_large_enough, start, stop),
-		cmocka_unit_test_setup_teardown(test_the_cache_is_bounded, start, stop),
+						tear_down),
+		cmocka_unit_test_setup_teardown(test_each_block_is_large_enough, start, tear_down),
+		cmocka_unit_test_setup_teardown(test_the_cache_is_bounded, start, tear_down),
 		cmocka_unit_test_setup_teardown(test_other_threads_do_not_fill_the_cache, start,
-						stop),
+						tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

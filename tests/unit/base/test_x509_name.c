@@ -26,8 +26,8 @@ static int teardown(void **state)
 /* With an ASN.1 type, OpenSSL stores the bytes unchecked. */
 static void add(X509 *certificate, int nid, int type, struct bytes value)
 {
-	assert_true(X509_NAME_add_entry_by_NID(X509_get_subject_name(certificate), nid, type,
-					       value.data, (int)value.size, -1, 0));
+	assert_true(X509_NAME_add_entry_by_NID((X509_NAME *)X509_get_subject_name(certificate), nid,
+					       type, value.data, (int)value.size, -1, 0));
 }
 
 /* Adds a common name; `expected` is NULL for a certificate without a name. */

@@ -38,7 +38,7 @@ static int start(void **state)
 	return 0;
 }
 
-static int stop(void **state)
+static int tear_down(void **state)
 {
 	(void)state;
 	rig_free(&rig);
@@ -158,7 +158,7 @@ static void the_report_is_bounded(void **state)
 	assert_int_equal(engine_unreplicated_count(hub->engine), UNREPLICATED_MAX);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, tear_down)
 
 int main(void)
 {

@@ -151,7 +151,7 @@ static int start(void **state)
 	return 0;
 }
 
-static int stop(void **state)
+static int tear_down(void **state)
 {
 	(void)state;
 	fleet_controller_free(hub.controller);
@@ -406,7 +406,7 @@ static void a_record_that_is_cut_or_too_large_is_not_read(void **state)
 	assert_false(is_readable(in_gzip(JSON("{'config':[%s0]}", values.data))));
 }
 
-#define WITH_HUB(test) cmocka_unit_test_setup_teardown(test, start, stop)
+#define WITH_HUB(test) cmocka_unit_test_setup_teardown(test, start, tear_down)
 
 int main(void)
 {

@@ -50,7 +50,7 @@ static int connect_all(void **state)
 	return 0;
 }
 
-static int stop(void **state)
+static int tear_down(void **state)
 {
 	(void)state;
 	admission_stop(&admission);
@@ -140,7 +140,7 @@ static void test_a_stopping_hub_starts_no_site(void **state)
 	assert_started(ADMISSION_SLOTS);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, connect_all, stop)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, connect_all, tear_down)
 
 int main(void)
 {

@@ -38,7 +38,7 @@ static X509 *certificate_new(EVP_PKEY *key, const char *name, long serial)
 	X509_gmtime_adj(X509_getm_notBefore(certificate), -3600);
 	X509_gmtime_adj(X509_getm_notAfter(certificate), 3600);
 	X509_set_pubkey(certificate, key);
-	subject = X509_get_subject_name(certificate);
+	subject = (X509_NAME *)X509_get_subject_name(certificate);
 	X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const uint8_t *)name, -1, -1, 0);
 	return certificate;
 }
@@ -370,7 +370,7 @@ void site_stopped(void *context)
 	((struct site *)context)->is_stopped = true;
 }
 
-static void stop(void *context)
+static void stop_links(void *context)
 {
 	struct site *site = context;
 
@@ -392,7 +392,7 @@ static void release(void *context)
 
 void site_stop(struct site *site)
 {
-	rig_call(site->rig, stop, site);
+	rig_call(site->rig, stop_links, site);
 	rig_wait(site->rig, is_stopped, site, 10000);
 	assert_int_equal(site->ups, site->downs);
 	rig_call(site->rig, release, site);

@@ -28,7 +28,7 @@ static inline struct identity identity_new(const char *name, const char *alterna
 {
 	struct identity identity = {EVP_EC_gen("P-256"), X509_new()};
 	X509 *certificate = identity.certificate;
-	X509_NAME *subject = X509_get_subject_name(certificate);
+	X509_NAME *subject = (X509_NAME *)X509_get_subject_name(certificate);
 
 	assert_non_null(identity.key);
 	X509_set_version(certificate, X509_VERSION_3);

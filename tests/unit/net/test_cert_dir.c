@@ -255,7 +255,7 @@ static void write_own_pair(const struct folder *folder, const char *certificate_
 {
 	EVP_PKEY *key = EVP_EC_gen("P-256");
 	X509 *certificate = X509_new();
-	X509_NAME *subject = X509_get_subject_name(certificate);
+	X509_NAME *subject = (X509_NAME *)X509_get_subject_name(certificate);
 	FILE *file;
 
 	X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const uint8_t *)common_name, -1,

@@ -401,9 +401,9 @@ static void add_common_name(struct world *world, struct bytes name)
 {
 	X509 *certificate = world->client.certificate;
 
-	assert_true(X509_NAME_add_entry_by_NID(X509_get_subject_name(certificate), NID_commonName,
-					       V_ASN1_UTF8STRING, name.data, (int)name.size, -1,
-					       0));
+	assert_true(X509_NAME_add_entry_by_NID((X509_NAME *)X509_get_subject_name(certificate),
+					       NID_commonName, V_ASN1_UTF8STRING, name.data,
+					       (int)name.size, -1, 0));
 	assert_true(X509_sign(certificate, world->ca.key, EVP_sha256()) > 0);
 }
 

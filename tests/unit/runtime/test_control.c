@@ -132,7 +132,7 @@ static int setup_deep(void **state)
 			       "-and-as-those-where-somebody-keeps-his-data-in-good-order");
 }
 
-static void stop(struct loop_task *task)
+static void on_stop_task(struct loop_task *task)
 {
 	struct fixture *f = container_of(task, struct fixture, stop);
 
@@ -145,7 +145,7 @@ static int teardown(void **state)
 {
 	struct fixture *f = *state;
 
-	f->stop.fn = stop;
+	f->stop.fn = on_stop_task;
 	loop_post(f->loop, &f->stop);
 	loop_join(f->loop);
 	loop_free(f->loop);

@@ -45,7 +45,7 @@ static int start(void **state)
 	return 0;
 }
 
-static int stop(void **state)
+static int tear_down(void **state)
 {
 	(void)state;
 	rig_close(&rig);
@@ -125,12 +125,12 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_only_a_surplus_pod_may_own_its_claim, start,
-						stop),
+						tear_down),
 		cmocka_unit_test_setup_teardown(test_a_deleted_set_cannot_adopt_a_claim, start,
-						stop),
+						tear_down),
 		cmocka_unit_test_setup_teardown(
-			test_a_deleted_set_takes_only_an_empty_new_claim_with_it, start, stop),
-		cmocka_unit_test_setup_teardown(test_other_writes_pass, start, stop),
+			test_a_deleted_set_takes_only_an_empty_new_claim_with_it, start, tear_down),
+		cmocka_unit_test_setup_teardown(test_other_writes_pass, start, tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
