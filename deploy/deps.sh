@@ -10,7 +10,7 @@
 #   deps.sh ARCH       installs what a cross build for amd64 or arm64 needs in addition
 #   deps.sh deploy     installs what the tests of the release files need
 #   deps.sh browser    installs what the tests need, and a browser for the test of the status page
-#   deps.sh check      installs nothing; names what the build lacks, and exits with 1 if anything is missing
+#   deps.sh check      installs nothing; names what the build lacks, and exits with 1 if anything is missing or too old
 #   deps.sh libraries  prints the Debian packages of the linked libraries, separated by commas
 #
 # Installing needs apt, and root or sudo. Without them the script prints what is missing and exits with 1.
@@ -18,19 +18,62 @@ set -eu
 table=${BASH_SOURCE[0]%/*}/dependencies.txt
 read -r -a compiler <<<"${CC:-cc} ${CPPFLAGS:-}"
 packages=() descriptions=() # of the missing dependencies
+too_old=()                  # a line for each library that is installed, but too old
 
 has() { command -v "$1" >/dev/null; }
 has_apt() { has apt-get && has dpkg-query; }
+
+# header_of function:HEADER:NAME prints the preprocessed header.
+header_of() {
+	local header=${1#*:}
+	"${compiler[@]}" -E -x c - <<<"#include <${header%:*}>" 2>/dev/null
+}
+
+module_of() { # module:NAME[>=VERSION]
+	local module=${1#*:}
+	echo "${module%>=*}"
+}
 
 # found_by_probe PACKAGE PROBE. A dependency counts as missing if the tool that would find it is missing.
 found_by_probe() {
 	case $2 in
 	compiler) has "${compiler[0]}" ;;
 	command:*) PATH=$PATH:/usr/sbin:/sbin has "${2#*:}" ;;
-	module:*) pkg-config --exists "${2#*:}" 2>/dev/null ;;
-	header:*) "${compiler[@]}" -E -x c - <<<"#include <${2#*:}>" >/dev/null 2>&1 ;;
+	module:*) pkg-config --exists "$(module_of "$2")" 2>/dev/null ;;
+	function:*) header_of "$2" >/dev/null ;;
 	esac
 }
+
+# why_too_old PROBE prints nothing if the library is new enough or is missing.
+why_too_old() {
+	local module found
+	case $1 in
+	module:*'>='*)
+		module=$(module_of "$1")
+		found=$(pkg-config --modversion "$module" 2>/dev/null) || return 0
+		pkg-config --atleast-version="${1#*>=}" "$module" ||
+			echo "the pkg-config module $module has version $found, and the minimum is ${1#*>=}"
+		;;
+	function:*)
+		found=$(header_of "$1") || return 0
+		[[ $found == *"${1##*:}"* ]] || echo "the installed version lacks ${1##*:}()"
+		;;
+	esac
+}
+
+# Installing the system's packages would not help, so this comes before any advice to do so.
+check_versions() {
+	local probe description why
+	while read -r _ _ probe description; do
+		why=$(why_too_old "$probe")
+		[[ -z $why || ${too_old[*]} == *"$description"* ]] || too_old+=("$description: $why")
+	done < <(grep '^build' "$table")
+	[ ${#too_old[@]} != 0 ] || return 0
+	echo "kedge needs newer versions of these libraries:"
+	printf '  - %s\n' "${too_old[@]}"
+	echo "Set PKG_CONFIG_PATH and CPPFLAGS to use newer ones, or install the static kedge, which needs no libraries."
+	exit 1
+} >&2
 
 # found_by_dpkg PACKAGE PROBE. Any Go will do, because tests/lib/go.sh fetches a newer one when it needs to.
 found_by_dpkg() {
@@ -46,8 +89,8 @@ find_missing() {
 		"$found" "$package" "$probe" && continue
 		packages+=("$package")
 		case $probe in
-		module:*) description="$description, with its headers (pkg-config module ${probe#*:})" ;;
-		header:*) description="$description, with its headers (${probe#*:})" ;;
+		module:*) description="$description, with its headers (pkg-config module $(module_of "$probe"))" ;;
+		function:*) description="$description, with its headers" ;;
 		esac
 		descriptions+=("$description")
 	done < <(grep -v '^#' "$table")
@@ -84,7 +127,7 @@ install_missing() {
 
 case ${1:-test} in
 libraries)
-	awk '$1 == "build" && $2 ~ /-dev$/ { print $2 }' "$table" | sort | paste -sd,
+	awk '$1 == "build" && $2 ~ /-dev$/ { print $2 }' "$table" | sort -u | paste -sd,
 	exit
 	;;
 check | build) groups=(build) ;;
@@ -100,10 +143,12 @@ browser) groups=(build test browser) ;;
 	;;
 esac
 
+check_versions
 if [ "${1:-}" != check ] && has_apt; then
 	installed=" $(dpkg-query -W -f '${db:Status-Status} ${Package} ')"
 	find_missing found_by_dpkg "${groups[@]}"
 	[ ${#packages[@]} = 0 ] || install_missing
+	check_versions
 else
 	find_missing found_by_probe "${groups[@]}"
 	[ ${#packages[@]} = 0 ] || report_missing

@@ -43,6 +43,17 @@ ok "without apt, make run does not advise apt-get" fails printed apt-get
 ln -s "$(command -v xxd)" "$work/bin/"
 ok "without apt, the set-up passes when nothing is missing" run_make "PATH=$work/bin" deploy/deps.sh build
 
+# --- libraries that are too old -------------------------------------------------------------------------
+mkdir -p "$work/old/nghttp2"
+printf 'Name: gRPC\nDescription: 1.30\nVersion: 10.0.0\n' >"$work/old/grpc.pc"
+printf 'Name: SQLite\nDescription: old\nVersion: 3.7.17\n' >"$work/old/sqlite3.pc"
+: >"$work/old/nghttp2/nghttp2.h"
+ok "make fails when libraries are too old" fails run_make "PKG_CONFIG_PATH=$work/old" make -j2 "CPPFLAGS=-I$work/old"
+ok "make names the release of gRPC that it needs" printed '^  - gRPC 1\.[0-9]+ .* 10\.0\.0'
+ok "make compares versions by number" printed '^  - SQLite .* 3\.7\.17'
+ok "make names a library that lacks a function" printed '^  - nghttp2 '
+ok "make neither compiles nor advises apt-get" fails printed '^  CC |apt-get'
+
 # --- flags ----------------------------------------------------------------------------------------------
 flags=(CPPFLAGS=-DUSER_CPPFLAGS CFLAGS=-O1 'LDFLAGS=-Wl,-O1' LDLIBS=-luser)
 flags_are_appended() {
