@@ -12,9 +12,7 @@
 
 #include <grpc/byte_buffer.h>
 #include <grpc/support/alloc.h>
-#include <grpc/support/log.h>
 #include <grpc/support/time.h>
-#include <pthread.h>
 #include <stdlib.h>
 
 #define PING_AFTER_MS 20000 /* etcd closes a connection that pings more than once in 5 s */
@@ -23,24 +21,6 @@
 #define RETRY_MS 200
 
 /* --- life ------------------------------------------------------------------------------------- */
-
-/* sync/link disables TLS 1.2 with this variable, but etcd up to 3.5.7 supports nothing newer.  gRPC
- * reads the variable once, before its first TLS connection.  Replacing the value of an existing
- * variable does not disturb threads that read the environment. */
-static void allow_tls12(void)
-{
-	setenv("GRPC_SSL_CIPHER_SUITES",
-	       "ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-ECDSA-AES256-GCM-SHA384:"
-	       "ECDHE-ECDSA-CHACHA20-POLY1305:ECDHE-RSA-AES128-GCM-SHA256:"
-	       "ECDHE-RSA-AES256-GCM-SHA384:ECDHE-RSA-CHACHA20-POLY1305",
-	       1);
-}
-
-static void on_line(gpr_log_func_args *line)
-{
-	log_line(LOG_DEBUG, line->file, line->line, "gRPC log message",
-		 (const struct log_field[]){LOG_STRING("text", line->message), {.name = NULL}});
-}
 
 static bool wants_tls(const struct etcd_client *client)
 {
@@ -53,7 +33,6 @@ static bool wants_tls(const struct etcd_client *client)
 enum err etcd_client_new(const struct etcd_access *access, struct etcd_client **ret_client,
 			 char problem[STORE_PROBLEM_BYTES])
 {
-	static pthread_once_t tls12_once = PTHREAD_ONCE_INIT;
 	struct etcd_client *client = calloc(1, sizeof(*client));
 	bool has_files = access->ca_file || access->certificate_file || access->key_file;
 	enum err e;
@@ -61,14 +40,13 @@ enum err etcd_client_new(const struct etcd_access *access, struct etcd_client **
 	if (!client)
 		return problem_say(problem, fault(ERR_NOMEM, "a client"), "out of memory");
 	client->access = *access;
-	gpr_set_log_function(on_line);
-	grpc_init();
 	e = endpoints_parse(access->endpoints, has_files, client->endpoints, &client->count,
 			    problem);
-	if (!e && wants_tls(client)) {
-		pthread_once(&tls12_once, allow_tls12);
+	if (!e && wants_tls(client))
+		libgrpc_allow_tls12(); /* etcd up to 3.5.7 supports nothing newer */
+	libgrpc_start();
+	if (!e && wants_tls(client))
 		e = etcd_credentials(access, &client->files, &client->credentials, problem);
-	}
 	if (e) {
 		etcd_client_free(client);
 		return e;

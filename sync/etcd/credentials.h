@@ -4,8 +4,8 @@
 #define SYNC_ETCD_CREDENTIALS_H
 
 #include "sync/etcd/client.h"
+#include "sync/link/libgrpc.h"
 
-#include <grpc/grpc_security.h>
 #include <time.h>
 
 /* As they were read. */

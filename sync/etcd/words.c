@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/etcd/words.h"
 
+#include "sync/link/libgrpc.h"
+
 #include <stdio.h>
 
 #define ENDED \
@@ -33,9 +35,6 @@ static const struct {
 	{"No such file", "the socket does not exist. Check the path"},
 	{"No route to host", "no route to host. Check the network and the address"},
 	{"Network is unreachable", "the network is unreachable"},
-	{"Domain name not found", NO_NAME},
-	{"DNS resolution failed", NO_NAME},
-	{"C-ares status", NO_NAME},
 	{"not in peer certificate", "the server certificate is for another name. Use a name that "
 				    "`openssl x509 -text` lists for it"},
 	{"erify failed", UNTRUSTED},
@@ -51,10 +50,13 @@ static const struct {
 	 "the server does not support HTTP/2. Check that this is etcd's client port"},
 	{"Socket closed", ENDED},
 	{"Endpoint read failed", ENDED},
+	{"Unwrap failed", ENDED},
 	{"Connection reset", ENDED},
 	{"Broken pipe", ENDED},
 	{"imed out", TIMED_OUT},
 	{"imeout", TIMED_OUT},
+	{"tcp handshaker shutdown", TIMED_OUT},
+	{"FD Shutdown", TIMED_OUT},
 	{"Deadline", TIMED_OUT},
 };
 
@@ -70,18 +72,28 @@ static const struct {
 	{"space exceeded", ". Compact and defragment etcd, then run `etcdctl alarm disarm`"},
 };
 
+static const char *why_unreachable(const char *details)
+{
+	if (libgrpc_is_dns_failure(details))
+		return NO_NAME;
+	for (size_t i = 0; i < sizeof(unreachable) / sizeof(*unreachable); i++)
+		if (strstr(details, unreachable[i].mark))
+			return unreachable[i].text;
+	return NULL;
+}
+
 void etcd_words(const char *endpoint, enum status status, const char *details,
 		char problem[STORE_PROBLEM_BYTES])
 {
 	const char *remedy = "";
 	bool is_gone = status == STATUS_UNAVAILABLE || status == STATUS_DEADLINE_EXCEEDED;
+	const char *cause = is_gone ? why_unreachable(details) : NULL;
 
-	for (size_t i = 0; is_gone && i < sizeof(unreachable) / sizeof(*unreachable); i++)
-		if (strstr(details, unreachable[i].mark)) {
-			snprintf(problem, STORE_PROBLEM_BYTES, "cannot reach etcd at %s: %s",
-				 endpoint, unreachable[i].text);
-			return;
-		}
+	if (cause) {
+		snprintf(problem, STORE_PROBLEM_BYTES, "cannot reach etcd at %s: %s", endpoint,
+			 cause);
+		return;
+	}
 	for (size_t i = 0; i < sizeof(refused) / sizeof(*refused) && !remedy[0]; i++)
 		if (strstr(details, refused[i].mark))
 			remedy = refused[i].text;

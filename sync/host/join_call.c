@@ -2,6 +2,7 @@
 #include "sync/host/join_call.h"
 
 #include "sync/link/channel.h"
+#include "sync/link/libgrpc.h"
 #include "sync/link/outgoing_call.h"
 
 #include <grpc/support/alloc.h>
@@ -124,7 +125,7 @@ static void run(struct hub_call *call, const char *address)
 
 	call->status = GRPC_STATUS_UNAVAILABLE;
 	if (route_init(&call->route, address, &call->failure)) {
-		grpc_init();
+		libgrpc_start();
 		deadline = outgoing_call_deadline(call->wait_ms);
 		attempt(call, deadline);
 		if (call->failure.may_need_legacy_name)
@@ -137,7 +138,6 @@ static void run(struct hub_call *call, const char *address)
 enum err join_call(const char *address, struct bytes ca_pem, struct bytes request,
 		   struct buffer *answer, char problem[ENROL_PROBLEM_BYTES])
 {
-	channel_log_quietly();
 	return join_call_within(JOIN_CALL_MS, NULL, address, ca_pem, request, answer, problem);
 }
 
@@ -181,7 +181,6 @@ enum report_outcome join_call_report(const struct report_call *report, struct bu
 				.request = report->request,
 				.answer = answer};
 
-	channel_log_quietly();
 	run(&call, report->address);
 	if (call.status == GRPC_STATUS_OK)
 		return REPORT_SENT;
@@ -210,7 +209,6 @@ bool join_check_route(int64_t wait_ms, const char *address, const char *ca_pem,
 				.answer = &answer};
 	const struct proxy *proxy = &call.route.proxy;
 
-	channel_log_quietly();
 	run(&call, address);
 	buffer_fini(&answer);
 	if (call.status != GRPC_STATUS_UNIMPLEMENTED && call.status != GRPC_STATUS_OK) {

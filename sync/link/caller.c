@@ -3,6 +3,8 @@
  * nothing of the one before. */
 #include "sync/link/internal.h"
 
+#include "sync/link/libgrpc.h"
+
 #include <assert.h>
 #include <grpc/byte_buffer.h>
 #include <grpc/support/alloc.h>
@@ -179,6 +181,7 @@ static grpc_channel *channel_new(const struct link *link, const struct link_cred
 		INT_ARG(GRPC_ARG_MAX_RECEIVE_MESSAGE_LENGTH, 2 * LINK_PIECE_BYTES),
 		INT_ARG(GRPC_ARG_KEEPALIVE_TIME_MS, ping_after_ms(link)),
 		INT_ARG(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, GRPC_PING_WAIT_MS),
+		INT_ARG(LIBGRPC_ARG_PING_TIMEOUT_MS, GRPC_PING_WAIT_MS),
 		INT_ARG(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1),
 		INT_ARG(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0),
 		/* Its own probes would be traffic of an idle link. */

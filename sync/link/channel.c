@@ -2,17 +2,12 @@
 #include "sync/link/channel.h"
 
 #include "shim/base/base64.h"
-#include "shim/base/clock.h"
-#include "shim/base/log.h"
+#include "sync/link/libgrpc.h"
 #include "sync/link/outgoing_call.h"
 
 #include <assert.h>
-#include <grpc/grpc_security.h>
-#include <grpc/support/log.h>
 #include <grpc/support/string_util.h>
 #include <openssl/crypto.h>
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <strings.h>
 
@@ -24,52 +19,6 @@
 #define HEADER_BYTES (sizeof(AUTHORIZATION) + (size_t)(PROXY_CREDENTIALS_BYTES + 2) / 3 * 4)
 #define COMMON_ARGS_MAX 11
 #define MARGIN_MS_MAX 1000
-#define LOG_LINE_BYTES 1024
-
-/* --- gRPC's log ------------------------------------------------------------------------------- */
-
-static atomic_bool is_log_quiet;
-
-/* Limits the rate of warnings and drops repeats, because every retry causes the same messages. */
-static bool should_log(const char *text)
-{
-	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-	static int64_t minute, lines; /* under lock */
-	static char last[256];	      /* under lock */
-	int64_t now = clock_now_ns(&clock_system) / NS_PER_SECOND / 60;
-	bool is_new;
-
-	pthread_mutex_lock(&lock);
-	if (minute != now) {
-		minute = now;
-		lines = 0;
-	}
-	is_new = strncmp(last, text, sizeof(last) - 1) != 0 && ++lines <= LINK_LOG_LINES_PER_MINUTE;
-	snprintf(last, sizeof(last), "%.255s", text);
-	pthread_mutex_unlock(&lock);
-	return is_new;
-}
-
-/* With GRPC_VERBOSITY set, gRPC prints channel arguments, which include the credentials. */
-static void on_line(gpr_log_func_args *line)
-{
-	bool is_error = line->severity == GPR_LOG_SEVERITY_ERROR && !is_log_quiet &&
-			should_log(line->message);
-	char text[LOG_LINE_BYTES], *secret;
-
-	snprintf(text, sizeof(text), "%s", line->message);
-	secret = strstr(text, AUTHORIZATION);
-	if (secret)
-		*secret = 0;
-	log_line(is_error ? LOG_WARN : LOG_DEBUG, line->file, line->line,
-		 "message from the gRPC library",
-		 (const struct log_field[]){LOG_STRING("text", text), {.name = NULL}});
-}
-
-void channel_log_quietly(void)
-{
-	is_log_quiet = true;
-}
 
 /* --- TLS -------------------------------------------------------------------------------------- */
 
@@ -106,20 +55,9 @@ static grpc_channel_credentials *credentials_new(const struct channel_config *co
 								  .cancel = cancel_nothing};
 	grpc_tls_certificate_verifier *verifier =
 		grpc_tls_certificate_verifier_external_create(&external);
-	grpc_tls_credentials_options *options = grpc_tls_credentials_options_create();
-	grpc_tls_certificate_provider *provider;
-	grpc_tls_identity_pairs *pairs = NULL;
+	grpc_tls_credentials_options *options =
+		libgrpc_tls13_options(config->ca, config->certificate, config->key);
 
-	if (config->certificate) {
-		pairs = grpc_tls_identity_pairs_create();
-		grpc_tls_identity_pairs_add_pair(pairs, config->key, config->certificate);
-		grpc_tls_credentials_options_watch_identity_key_cert_pairs(options);
-	}
-	provider = grpc_tls_certificate_provider_static_data_create(config->ca, pairs);
-	grpc_tls_credentials_options_set_certificate_provider(options, provider);
-	grpc_tls_certificate_provider_release(provider);
-	grpc_tls_credentials_options_watch_root_certs(options);
-	grpc_tls_credentials_options_set_verify_server_cert(options, 1);
 	grpc_tls_credentials_options_set_certificate_verifier(options, verifier);
 	grpc_tls_certificate_verifier_release(verifier);
 	grpc_tls_credentials_options_set_check_call_host(options, 0);
@@ -159,7 +97,6 @@ grpc_channel *channel_open(const struct channel_config *config)
 	char target[sizeof("dns:///") + PROXY_ADDRESS_BYTES], header[HEADER_BYTES] = AUTHORIZATION;
 	grpc_channel *channel;
 
-	gpr_set_log_function(on_line);
 	assert(config->arg_count <= CHANNEL_ARGS_MAX);
 	for (size_t i = 0; i < config->arg_count; i++)
 		args[all.num_args++] = config->args[i];

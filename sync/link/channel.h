@@ -3,7 +3,7 @@
  * is opened here.
  *
  * Ownership: the caller destroys the channel; everything in the configuration is copied.
- * Threads: any, after grpc_init(). */
+ * Threads: any, after libgrpc_start(). */
 #ifndef SYNC_LINK_CHANNEL_H
 #define SYNC_LINK_CHANNEL_H
 
@@ -24,9 +24,6 @@ struct channel_config {
 	size_t arg_count;
 };
 
-/* Also sends gRPC's log messages to kedge's log from now on, without proxy credentials. */
 grpc_channel *channel_open(const struct channel_config *config);
-/* Lowers those messages to the debug level, for commands that print their own error message. */
-void channel_log_quietly(void);
 
 #endif

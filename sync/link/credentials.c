@@ -12,14 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* gRPC's C API has no setting for the version of TLS, but reads which ciphers of TLS 1.2 it may
- * use: with one alone that needs a shared secret, which nobody has, there is only TLS 1.3.  The
- * environment may be changed before there are threads. */
-__attribute__((constructor)) static void require_tls13(void)
-{
-	setenv("GRPC_SSL_CIPHER_SUITES", "PSK-AES128-GCM-SHA256", 1);
-}
-
 void credentials_free(struct link_credentials *texts)
 {
 	if (texts->key)

@@ -3,6 +3,7 @@
 
 #include "shim/base/background.h"
 #include "shim/base/list.h"
+#include "sync/link/libgrpc.h"
 
 #define KEEP_MS (3600 * 1000)
 #define LOOKS_PER_TURN 64 /* then sockets and others get theirs */
@@ -103,7 +104,8 @@ enum err io_new(struct io *io, bool dials)
 	io->keep.fn = on_keep;
 	if (!dials)
 		return ERR_OK;
-	grpc_init();
+	libgrpc_log_errors();
+	libgrpc_start();
 	io->queue = grpc_completion_queue_create_for_next(NULL);
 	return ERR_OK;
 }

@@ -3,8 +3,8 @@
 #include "sync/link/internal.h"
 
 #include "shim/base/x509_name.h"
+#include "sync/link/libgrpc.h"
 
-#include <grpc/grpc_security.h>
 #include <grpc/support/alloc.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>

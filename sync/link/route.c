@@ -3,6 +3,7 @@
 
 #include "shim/net/host_port.h"
 #include "shim/net/subnet.h"
+#include "sync/link/libgrpc.h"
 
 #include <openssl/crypto.h>
 #include <stdarg.h>
@@ -98,12 +99,15 @@ struct failure_cause {
 #define NO_RESPONSE "no response"
 #define CHECK_STALLED "Check that the hub is running and that no firewall drops the traffic"
 
-/* The first match counts. */
-static const struct failure_cause causes[] = {
+/* In each table, the first match counts. */
+static const struct failure_cause dns_causes[] = {
 	{"Domain name not found", ROUTE_DNS, "the host name does not exist",
 	 "Check the hub's address, and whether the site needs a proxy (sync-proxy)"},
-	{"DNS resolution failed", ROUTE_DNS, "no DNS server resolved the host name",
+	{"", ROUTE_DNS, "no DNS server resolved the host name",
 	 "Check /etc/resolv.conf, and whether the site needs a proxy (sync-proxy)"},
+};
+
+static const struct failure_cause causes[] = {
 	{"Connection refused", ROUTE_TCP, "connection refused",
 	 "Check that the hub is running and that the address leads to its sync-listen port"},
 	{"No route to host", ROUTE_TCP, "no route to host", CHECK_NETWORK},
@@ -121,12 +125,15 @@ static const struct failure_cause causes[] = {
 	{"Cannot check peer", ROUTE_TLS, "the server does not support HTTP/2", CHECK_PORT},
 	{"unrecognized name", ROUTE_TLS, "the server does not accept this host name", CHECK_CLOSED},
 	{"alert protocol version", ROUTE_TLS, "the server does not support TLS 1.3", CHECK_PORT},
+	{"alert handshake failure", ROUTE_TLS, "the server does not support TLS 1.3", CHECK_PORT},
 	{"alert", ROUTE_TLS, REJECTED, CHECK_SITE},
-	{"Endpoint read failed", ROUTE_TLS, REJECTED, CHECK_SITE},
+	{"Unwrap failed", ROUTE_TLS, REJECTED, CHECK_SITE},
 	{"timed out", ROUTE_TLS, NO_RESPONSE, CHECK_STALLED},
 	{"Socket closed", ROUTE_TLS, CLOSED, CHECK_CLOSED},
 	{"Connection reset", ROUTE_TLS, CLOSED, CHECK_CLOSED},
 	{"Broken pipe", ROUTE_TLS, CLOSED, CHECK_CLOSED},
+	/* Newer versions append one of the causes above to these two texts. */
+	{"Endpoint read failed", ROUTE_TLS, REJECTED, CHECK_SITE},
 	{"Handshake read failed", ROUTE_TLS, NO_RESPONSE, CHECK_STALLED},
 	{"handshake failed", ROUTE_TLS, "the server does not answer like a hub", CHECK_PORT},
 	{NULL, ROUTE_NONE, NULL, NULL},
@@ -168,7 +175,7 @@ static void explain_connection(const struct route *route, const char *details,
 			       struct route_failure *failure)
 {
 	const char *status = strstr(details, PROXY_STATUS);
-	const struct failure_cause *cause = causes;
+	const struct failure_cause *cause = libgrpc_is_dns_failure(details) ? dns_causes : causes;
 	bool has_proxy = route->proxy.address[0];
 
 	while (cause->mark && !strstr(details, cause->mark))
@@ -208,7 +215,7 @@ void route_explain(const struct route *route, grpc_status_code status, const cha
 		   struct route_failure *ret_failure)
 {
 	bool is_connection = strstr(details, CONNECT_FAILED) || strstr(details, ALL_FAILING) ||
-			     strstr(details, "DNS resolution");
+			     libgrpc_is_dns_failure(details);
 	bool is_closed = strstr(details, "Socket closed") || strstr(details, "Connection reset");
 
 	if (status == GRPC_STATUS_UNAVAILABLE && is_connection)

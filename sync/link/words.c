@@ -11,12 +11,14 @@ static const struct {
 	const char *text;
 } reasons[] = {
 	{"keepalive watchdog", LINK_HUB_SILENT},
+	{"keepalive timeout", LINK_HUB_SILENT},
 	{"ping timeout", LINK_HUB_SILENT},
 	{"Connection timed out", LINK_HUB_SILENT},
 	{"Socket closed", BROKEN},
 	{"Connection reset", BROKEN},
 	{"Broken pipe", BROKEN},
 	{"Stream removed", BROKEN},
+	{"Unwrap failed", BROKEN},
 	{"recvmsg", BROKEN},
 	{"sendmsg", BROKEN},
 	{"No route to host", BROKEN},

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Peers that are no kedge, or no good one: they speak gRPC themselves. */
 #include "shim/base/list.h"
+#include "sync/link/libgrpc.h"
 #include "tests/unit/link/link_rig.h"
 
 #include <grpc/byte_buffer_reader.h>
-#include <grpc/grpc_security.h>
 #include <grpc/support/alloc.h>
 #include <netinet/in.h>
 #include <openssl/ssl.h>
@@ -519,7 +519,7 @@ static void test_reports_leave_room_for_joins(void **state)
 	hub_fini(&hub);
 }
 
-static void stop(void *context)
+static void stop_links(void *context)
 {
 	struct site *site = context;
 
@@ -552,7 +552,7 @@ static void test_stopping_answers_newcomers(void **state)
 	hub.site.keeps_owing = true;
 	ask(&caller, &hub, "x", 1);
 	rig_wait(&hub.rig, is_owing, &hub.site, SOON_MS);
-	rig_call(&hub.rig, stop, &hub.site);
+	rig_call(&hub.rig, stop_links, &hub.site);
 	assert_int_equal(caller_hears(&caller), GRPC_STATUS_UNAVAILABLE);
 	assert_string_equal(caller.text, "kedge is stopping");
 	assert_false(hub.site.is_stopped);
@@ -755,7 +755,7 @@ int main(void)
 	int failed;
 
 	signal(SIGPIPE, SIG_IGN);
-	grpc_init();
+	libgrpc_start();
 	failed = cmocka_run_group_tests(tests, NULL, NULL);
 	grpc_shutdown_blocking();
 	return failed;
