@@ -33,6 +33,11 @@ test-long: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all test-programs
 	@tests/long.sh
 
+.PHONY: test-libraries
+test-libraries: deps
+	@$(MAKE) --no-print-directory -j$(JOBS) all
+	@tests/libraries/run.sh
+
 .PHONY: test-release
 test-release: deps
 	@tests/release.sh
