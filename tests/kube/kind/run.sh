@@ -15,7 +15,7 @@ usage() {
 	cat <<'TEXT'
 usage: run.sh [--bundle FOLDER] [--keep] | run.sh --remove
 
-  --bundle  an unpacked bundle, or build/dist/VERSION (made anew)
+  --bundle  the directory build/dist/VERSION of an earlier build
   --keep    keep both clusters running afterwards, and say how to reach them
   --remove  remove what --keep or a killed run left, and nothing else
 
