@@ -15,7 +15,7 @@ set -eu
 record=/var/lib/kedge-package/servers
 timeout_s=${KEDGE_START_TIMEOUT:-900} # as TimeoutStartSec= of kedge.service
 starts_max=4                          # after more failures, kedge delays its own start
-stable_s=3                            # a unit of Type=exec is active even if its program exits at once
+stable_s=3                            # a server may crash right after it has reported that it is ready
 
 say() { echo "kedge: $*" >&2; }
 property() { systemctl show --value --property "$2" "$1"; } # UNIT NAME

@@ -34,10 +34,8 @@ else
 	other=$(mktemp -d)
 	trap 'rm -rf "$other"' EXIT
 	git clone -q . "$other/somewhere else" 2>/dev/null && mv "$other/somewhere else" "$other/elsewhere"
-	(cd "$other/elsewhere" && CCACHE_DISABLE=1 CC=gcc COMPILER_CACHE='' nice deploy/dist.sh "$VERSION" "$arch") >"$other/log" 2>&1 ||
+	(cd "$other/elsewhere" && umask 077 && CCACHE_DISABLE=1 CC=gcc COMPILER_CACHE='' nice deploy/dist.sh "$VERSION" "$arch") >"$other/log" 2>&1 ||
 		tail -n 5 "$other/log"
-	for name in kedge kedge.spdx.json kedge-image.tar; do
-		ok "$name is the same, built elsewhere" cmp "build/dist/$VERSION/$arch/$name" "$other/elsewhere/build/dist/$VERSION/$arch/$name"
-	done
+	ok "all release files are the same, built elsewhere" diff {.,"$other/elsewhere"}/build/dist/SHA256SUMS
 fi
 count_end

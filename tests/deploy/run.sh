@@ -7,7 +7,7 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/parts.sh
 
-wanted=${*:-package unedited dist image image_etcd kubeadm arm64 bundle page}
+wanted=${*:-package unedited restart formats dist image image_etcd kubeadm arm64 bundle page}
 for name in $wanted; do
 	part "deploy-$name" "tests/deploy/$name.sh"
 done

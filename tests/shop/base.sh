@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # base.sh : builds the root file system that all machines share into the cache, once, and prints its directory.
 # It has the host's Debian release and the libraries that kedge needs, but not kedge.
-# base.sh --minimal : a root file system without those libraries and without containers, for the static packages.
+# base.sh --minimal : a root file system without those libraries, and with rpm, for the static packages.
 # shellcheck disable=SC2016 # ${Depends} is for dpkg-query
 set -euo pipefail
 # shellcheck source=tests/lib/lib.sh
@@ -43,7 +43,7 @@ build() {
 
 suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 packages+=,$(libraries)
-[ "${1:-}" != --minimal ] || packages=systemd,systemd-sysv,dbus,iproute2,mount,keepalived,rpm
+[ "${1:-}" != --minimal ] || packages=systemd,systemd-sysv,dbus,iproute2,mount,keepalived,containerd,docker-registry,rpm
 cache=$(cache_root)/shop-$suite-$({ echo "$packages ${masked[*]}" && declare -f build; } | sha256sum | cut -c1-12)
 [ -d "$cache/root" ] || (build "$cache" >&2)
 echo "$cache/root"
