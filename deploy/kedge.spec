@@ -54,7 +54,7 @@ set -e
 %{hook} configure
 systemd-sysusers kedge.conf
 systemd-tmpfiles --create kedge.conf || true
-[ "$1" != 1 ] || systemctl --quiet --no-reload enable kedge.socket kedge.service
+[ "$1" != 1 ] || for unit in kedge.socket kedge.service; do systemctl --quiet --no-reload enable $unit || true; done
 %{hook} restart
 
 %verifyscript

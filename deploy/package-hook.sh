@@ -6,6 +6,7 @@
 #   configure  installs the configuration, if there is none, and takes over from a static binary
 #   remember   records the running servers, before an upgrade replaces the files
 #   restart    restarts the services, and fails if a recorded server does not return
+#   revert     is like restart, but only the datastore must return
 #   verify     fails if the last upgrade has failed
 #   hand-over  starts the recorded servers for an older package that does not know the record
 #   remove     stops all units and abandons an unfinished upgrade, before a removal
@@ -13,6 +14,7 @@ set -eu
 
 # The record outlives a failed upgrade and a reboot, so that the next attempt waits for the same servers.
 record=/var/lib/kedge-package/servers
+keep_disabled=${record%/*}/disabled
 timeout_s=${KEDGE_START_TIMEOUT:-900} # as TimeoutStartSec= of kedge.service
 starts_max=4                          # after more failures, kedge delays its own start
 stable_s=3                            # a server may crash right after it has reported that it is ready
@@ -20,6 +22,7 @@ stable_s=3                            # a server may crash right after it has re
 say() { echo "kedge: $*" >&2; }
 property() { systemctl show --value --property "$2" "$1"; } # UNIT NAME
 is_enabled() { systemctl --quiet is-enabled "$1" 2>/dev/null; }
+is_self_installed() { [ -z "${DPKG_ROOT:-}" ] && grep -qs 'kedge setup' /etc/tmpfiles.d/kedge.conf; }
 
 # The configuration is not a file of the package. An upgrade would replace an unedited one, which could lock out the
 # clients that were set up for it.
@@ -32,10 +35,17 @@ configure() {
 		say "To require a client certificate, copy the client URLs and cert-dir from /usr/share/kedge/kedge.yaml."
 	fi
 	# The program and the units that `kedge setup` has installed would hide those of the package.
-	if [ -z "${DPKG_ROOT:-}" ] && grep -qs 'kedge setup' /etc/tmpfiles.d/kedge.conf; then
+	if is_self_installed; then
 		if may_control_services restart; then remember; fi
+		is_enabled kedge.service || install -D -m 0644 /dev/null $keep_disabled
 		/usr/bin/kedge setup remove
 	fi
+	for copy in "${DPKG_ROOT:-}"/etc/systemd/system/kedge*; do
+		if [ -f "$copy" ] && { [ -f "/lib${copy#*/etc}" ] || [ -f "/usr/lib${copy#*/etc}" ]; } && [ ! -L "$copy" ]; then
+			say "$copy hides the package's unit. Unless you have changed it on purpose, delete it," \
+				"and run: systemctl daemon-reload"
+		fi
+	done
 }
 
 may_control_services() { # ACTION
@@ -109,10 +119,12 @@ fail() {
 
 is_expected() { echo "$expected" | grep -qxF "$1"; }
 
-restart() {
+restart() { # restart|revert
 	case $timeout_s in *[!0-9]*) say "KEDGE_START_TIMEOUT must be a number of seconds" && exit 2 ;; esac
 	remember
 	systemctl daemon-reload
+	# A first installation enables the server, even on a machine where the static binary was only a witness.
+	[ ! -e $keep_disabled ] || systemctl --quiet disable kedge.socket kedge.service
 	# The failures of the previous program must not delay this one.
 	rm -f /run/kedge/failed-runs
 	# The socket is never restarted, so that clients wait for the new server instead of being refused.
@@ -133,7 +145,7 @@ restart() {
 		waiting="$waiting $!"
 	done
 	for pid in $waiting; do wait "$pid" || missing=true; done
-	if $missing; then fail; fi
+	if $missing && [ "$1" != revert ]; then fail; fi
 	forget
 }
 
@@ -163,9 +175,9 @@ remove() {
 case ${1:-} in
 configure) configure ;;
 remember) if may_control_services restart; then remember; fi ;;
-restart) if may_control_services restart; then restart; fi ;;
-verify) [ ! -e $record ] || fail ;;
+restart | revert) if may_control_services restart; then restart "$1"; fi ;;
+verify) if [ -e $record ] || is_self_installed; then fail; fi ;;
 hand-over) if may_control_services start; then hand_over; fi ;;
 remove) remove ;;
-*) say "usage: $0 configure|remember|restart|verify|hand-over|remove" && exit 2 ;;
+*) say "usage: $0 configure|remember|restart|revert|verify|hand-over|remove" && exit 2 ;;
 esac

@@ -18,6 +18,7 @@ ok "it has 20 MB at most: $(stat -c %s "$kedge")" [ "$(stat -c %s "$kedge")" -le
 ok "no folder of this machine is in it" eval '! grep -qF "$PWD" "$kedge"'
 ok "all of the command line's tests pass with it" tests/cli/run.sh "$kedge"
 ok "and those of a service" tests/cli/service.py "$kedge"
+ok "it installs itself, and loads no module of the machine" tests/cli/self_install.py "$kedge"
 
 sbom=build/dist/$VERSION/$arch/kedge.spdx.json
 ok "the bill of materials has its checksum" \

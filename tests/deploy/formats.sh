@@ -54,13 +54,6 @@ serves_kubernetes() {
 	cluster apiserver-stop KILL
 }
 
-moves_to_package() {
-	verify "the package installs over the static binary" install_package "$name" deb "$arch" "$VERSION"
-	verify "the package's program serves" \
-		prints /usr/bin/kedge on "$name" sh -c 'readlink "/proc/$(systemctl show -P MainPID kedge)/exe"'
-	verify "it has the data" has_key "$name"
-}
-
 try_file() { # ADDRESS
 	local name=$format-$arch program=/usr/bin/kedge emulator=() cpu=x86_64
 	say "== $name"
@@ -79,7 +72,6 @@ try_file() { # ADDRESS
 	verify "the machine boots again" boot "$name"
 	await "the server starts by itself" on "$name" systemctl is-active kedge
 	verify "it has kept the write" has_key "$name"
-	[ "$name" != tar-amd64 ] || moves_to_package
 	cut_power "$name"
 }
 

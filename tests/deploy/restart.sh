@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# restart.sh [deb|rpm|pair...] : an upgrade fails if a running server does not return, and only then. The previous
+# restart.sh [deb|rpm|binary|pair...] : an upgrade fails if a running server does not return, and only then. The previous
 # package recovers the machine, and a removal leaves no unit behind.
 # shellcheck disable=SC2016,SC2317 # single quotes are for other shells; verify calls the functions
 set -u
@@ -74,7 +74,16 @@ broken_upgrades() {
 		ends_with 1 kedge-witness.service upgrade '[ "$1" != witness ] || { sleep 1 && kill $$; } &'
 	verify "a witness that stops for good fails the upgrade" \
 		ends_with 1 kedge-witness.service upgrade '[ "$1" != witness ] || exit 2'
+	verify "a second attempt still misses the witness" ends_with 1 kedge-witness.service repeat
 	verify "the previous package starts the witness" recovers
+}
+
+witness_with_own_fault() {
+	local file=/run/systemd/system/kedge-witness.service.d/test.conf
+	printf '[Service]\nExecStartPre=false\n' | append "$name" $file
+	verify "a witness that cannot start with any version fails the upgrade" ends_with 1 kedge-witness.service upgrade :
+	verify "the previous package only warns about it" ends_with 0 kedge-witness.service install_version "$VERSION"
+	on "$name" rm $file && control daemon-reload && control restart kedge-witness
 }
 
 stopped_servers() {
@@ -129,7 +138,32 @@ single_machine() {
 	broken_upgrades
 	stopped_servers
 	[ "$format" != deb ] || interrupted_upgrade
+	[ "$format" != deb ] || witness_with_own_fault
 	removal
+}
+
+set_up() { on "$name" sh -c 'tar -xf "$0.tar.gz" && "$0/kedge" setup "$1"' "kedge-$VERSION-linux-$native" "$1"; } # ROLE
+program_of() { on "$name" sh -c 'readlink "/proc/$(systemctl show -P MainPID "$0")/exe"' "$1"; }                  # UNIT
+
+binary_and_package() {
+	local copy=/etc/systemd/system/kedge-failed.target
+	verify "the machine boots" bare_machine "$name" 10.0.0.23 && verify "the binary sets up a witness" set_up witness || return
+	append "$name" $copy <deploy/systemd/kedge-failed.target
+	verify "the package takes over, and names a unit that was copied by hand" ends_with 0 $copy install_version "$VERSION"
+	verify "the witness runs the package's program" prints /usr/bin/kedge program_of kedge-witness
+	verify "the server stays disabled" fails control is-enabled kedge.socket kedge.service
+	on "$name" rm $copy
+	verify "the package is removed" remove
+	verify "the binary sets up a server" set_up server
+	verify "the server accepts a write" write_key "$name"
+	verify "the package is purged" on "$name" DEBIAN_FRONTEND=noninteractive dpkg --purge kedge
+	flush "$name"
+	verify "the power fails" power_cycle
+	await "the purge has spared the binary's server" has_key "$name"
+	format=rpm
+	verify "the RPM takes over" install_version "$VERSION"
+	verify "the server runs the package's program" prints /usr/bin/kedge program_of kedge
+	verify "it has the data" has_key "$name"
 }
 
 create_pair() {
@@ -149,14 +183,15 @@ member_without_peer() {
 
 prepare_machines "$native"
 verify "the next release is built" build_next_release || finish
-[ $# -gt 0 ] || set -- deb rpm pair
+[ $# -gt 0 ] || set -- deb rpm binary pair
 for part; do
 	say "== $part"
 	case $part in
 	deb) name=deb format=deb && single_machine 10.0.0.21 ;;
 	rpm) name=rpm format=rpm && single_machine 10.0.0.22 ;;
+	binary) name=binary format=deb && binary_and_package ;;
 	pair) name=second format=deb && member_without_peer ;;
-	*) die "usage: restart.sh [deb|rpm|pair...]" ;;
+	*) die "usage: restart.sh [deb|rpm|binary|pair...]" ;;
 	esac
 done
 finish
