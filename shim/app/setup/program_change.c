@@ -19,7 +19,7 @@ bool program_change_begin(struct setup *setup, const char *path)
 	char previous[PATH_MAX + sizeof(PREVIOUS_ENDING)];
 
 	snprintf(previous, sizeof(previous), "%s" PREVIOUS_ENDING, path);
-	if (!setup->has_systemd || !user_path_exists(path) ||
+	if (!setup->has_systemd || access(path, F_OK) ||
 	    (user_path_exists(UNVERIFIED_FILE) && user_path_exists(previous)))
 		return true;
 	setup_say(setup, SETUP_CHANGES, "Keep the installed program as %s.", previous);
