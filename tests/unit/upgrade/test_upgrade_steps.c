@@ -347,6 +347,10 @@ static void minor_versions_are_taken_in_turns(void **unused)
 	(void)unused;
 	begin(2, FLAWLESS);
 	site.target = "0.8.0";
+	second->package.is_held = true;
+	pass_hours(1);
+	assert_string_equal(first->package.version, "0.7.2");
+	second->package.is_held = false;
 	assert_settles_at("0.8.0");
 	assert_int_equal(first->installs + second->installs, 4);
 }
@@ -530,6 +534,16 @@ static void the_wait_for_the_peer_ends(void **unused)
 	assert_status("", "Inconclusive");
 }
 
+static void a_member_that_leads_after_a_reboot_hands_over_again(void **unused)
+{
+	(void)unused;
+	begin(2, FLAWLESS);
+	reach(first, UPGRADE_INSTALL);
+	cut_power(first, 0);
+	site.leader = 0;
+	assert_settles_at(NEW);
+}
+
 static void reboots_cannot_prolong_the_verification(void **unused)
 {
 	(void)unused;
@@ -582,8 +596,9 @@ static void the_decisions_of_an_operator_stand(void **unused)
 {
 	(void)unused;
 	for (enum upgrade_step step = UPGRADE_VERIFY; step <= UPGRADE_REPORT; step += 2) {
-		begin(1, FLAWLESS);
+		begin(2, FLAWLESS);
 		reach(first, step);
+		site.leader = 1;
 		UPGRADE_SET(first->package.version, OLD);
 		first->is_flushed = true;
 		assert_settles_at(OLD);
@@ -617,6 +632,7 @@ int main(void)
 		cmocka_unit_test(a_spare_without_an_agent_inherits_neither_claim_nor_result),
 		cmocka_unit_test(two_crashes_count_even_if_the_server_then_lasts),
 		cmocka_unit_test(the_wait_for_the_peer_ends),
+		cmocka_unit_test(a_member_that_leads_after_a_reboot_hands_over_again),
 		cmocka_unit_test(reboots_cannot_prolong_the_verification),
 		cmocka_unit_test(failed_preparations_back_off_and_heal),
 		cmocka_unit_test(
