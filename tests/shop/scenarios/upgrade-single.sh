@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154,SC2016
 # The upgrade agent on a single machine without a hub: trouble with apt and dpkg, a program that hangs, and two minor
-# versions in a row. The timer is off, so the scenario decides when the agent runs.
+# versions in a row. The timer is delayed, so the scenario decides when the agent runs.
 
 # shellcheck source=tests/shop/upgrades/lib.sh
 . "$here/upgrades/lib.sh"
@@ -11,9 +11,10 @@ set_up() {
 	start_repository && create solo 10.0.0.1 && boot solo && on solo ln -sf /bin/true /opt/upgrades/checkpoint &&
 		append solo /root/release.deb <"$work/release.deb" &&
 		append solo /root/release.gpg <"$work/www/repository/release.gpg" &&
+		printf '[Timer]\nOnActiveSec=\nOnActiveSec=1d\n' | append solo /etc/systemd/system/kedge-upgrade.timer.d/test.conf &&
 		on solo DEBIAN_FRONTEND=noninteractive dpkg --install release.deb &&
 		on solo kedge setup k3s --upgrades "${REPOSITORY/\/\////shop:secret@}" --upgrade-key release.gpg &&
-		on solo systemctl disable --now kedge-upgrade.timer && start_k3s solo
+		start_k3s solo
 }
 agent() { # REASON [PATTERN] : one run has this result
 	on solo kedge upgrade run --settle 5s --deadline "${DEADLINE:-3m}" --output json |
