@@ -15,6 +15,7 @@ suite() { part "$1" env -u TEST_PARTS -u EXCEPT_PARTS -u SHORT -u ONLY -u MAKEFL
 suite ci .ci/run
 suite deploy make test-deploy
 suite libraries make test-libraries
+suite grpc_client tests/libraries/grpc_client.py build/kedge
 suite migrate make test-migrate
 suite kind make test-kind
 suite shop make test-shop

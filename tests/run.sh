@@ -93,7 +93,7 @@ part hub_failover tests/sync/hub/hubs.sh 25 6 11
 part hub_large_objects tests/sync/hub/large.sh
 part hub_namespace_filter tests/sync/hub/cover.sh
 part site_proxies tests/sync/hub/routes.sh
-part grpc_client tests/libraries/grpc_client.py build/kedge
+part grpc_client tests/libraries/grpc_client.py build/kedge settings traces etcd_tls12 fails:no_name fails:tls12
 part batch_join bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub/batch.py build/kedge'
 part image_prepare tests/cli/image.py build/kedge
 part hub_cleanup tests/sync/hub/cleanup.sh

@@ -22,8 +22,9 @@ for source in tests/unit/{link,enrol,net}/test_*.c tests/unit/{auth/test_jwt,bas
 	units+=("build/release/${source%.c}")
 done
 libraries=$root/usr/lib/$(cc -print-multiarch)
+# Debian may have compiled the archives of gRPC for an older OpenSSL, so the build uses the shared library.
 chroot "$root" env -i PATH=/usr/bin make --no-print-directory -C /mnt -k -j"${JOBS:-$(nproc)}" \
-	CPPFLAGS=-DCMOCKA_DISABLE_DEPRECATION_WARNINGS \
+	GRPC_LINK=shared CPPFLAGS=-DCMOCKA_DISABLE_DEPRECATION_WARNINGS \
 	CFLAGS="-Werror=deprecated-declarations -Werror=discarded-qualifiers ${CFLAGS:-}" \
 	LDFLAGS="-Wl,--dynamic-linker=$(echo "$libraries"/ld-linux*),--disable-new-dtags,-rpath=$libraries" \
 	all build/release/tests/sync/hub/writers "${units[@]}" || die "kedge does not build with the newest libraries"
