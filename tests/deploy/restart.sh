@@ -169,6 +169,8 @@ binary_and_package() {
 create_pair() {
 	bare_machine first 10.0.0.1 && bare_machine second 10.0.0.2 && name=first install_version "$VERSION" &&
 		name=second install_version "$VERSION" || return
+	# The set-up requires curl for the virtual IP, which stays unused without k3s.
+	on first ln -s false /usr/bin/curl && on second ln -s false /usr/bin/curl || return
 	on first kedge setup k3s --virtual-ip "$VIRTUAL_IP" --output json | jq -ern input.token >"$work/token" &&
 		on second kedge setup k3s - <"$work/token" && retry 120 pair_in_sync first && retry 120 pair_in_sync second
 }
