@@ -14,7 +14,8 @@ tree=$out/kedge-$version
 epoch=$(git log -1 --format=%ct)
 rm -rf "$tree"
 mkdir -p "$tree"
-git ls-files -z | tar --null -T - -c | tar -x -C "$tree"
+# dpkg gives every newer file the time of the commit, but would keep the times of older ones.
+git ls-files -z | tar --null -T - -c | tar --touch -x -C "$tree"
 cp -r deploy/debian "$tree/debian"
 sed -i "s/@LIBRARIES@/$(deploy/deps.sh libraries | sed 's/,/, /g')/" "$tree/debian/control"
 cp deploy/systemd/kedge.{service,socket,sysusers,tmpfiles} "$tree/debian/"

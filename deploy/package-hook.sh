@@ -117,7 +117,7 @@ fail() {
 	exit 1
 }
 
-is_expected() { echo "$expected" | grep -qxF "$1"; }
+is_expected() { echo "$expected" | grep -xF "$1" >/dev/null; }
 
 restart() { # restart|revert
 	case $timeout_s in *[!0-9]*) say "KEDGE_START_TIMEOUT must be a number of seconds" && exit 2 ;; esac
