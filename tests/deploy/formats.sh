@@ -45,6 +45,7 @@ prepare_kubernetes() {
 	cp -L "$KUBE_BIN"/{kube-apiserver,kubectl} "$work/kube/"
 	cp --parents tests/kube/cluster.sh tests/lib/*.sh "$files/"
 	tests/kube/pki.sh "$files/cluster/pki" 1
+	sed -i "s,$files,/root,g" "$files/cluster/pki/admin.conf"
 }
 
 serves_kubernetes() {

@@ -60,7 +60,8 @@ healthy_upgrades() {
 broken_upgrades() {
 	local witness
 	witness=$(invocation "$name" kedge-witness)
-	verify "a restart loop fails the upgrade, which shows the journal" ends_with 1 the-cause upgrade 'echo the-cause; exit 1'
+	verify "a restart loop fails the upgrade, which shows the journal" \
+		ends_with 1 the-cause upgrade '[ "$1" != serve ] || { echo the-cause; exit 1; }'
 	verify "the witness still runs the previous program" prints "$witness" invocation "$name" kedge-witness
 	verify "a second attempt fails too" ends_with 1 kedge.service repeat
 	verify "the power fails" power_cycle || return
