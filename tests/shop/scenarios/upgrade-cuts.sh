@@ -5,5 +5,5 @@
 # shellcheck source=tests/shop/upgrades/cases.sh
 . "$here/upgrades/cases.sh"
 
-open_shop && cuts_in_upgrade begin end && cuts_in_revert first && cuts_in_revert second || return
+open_shop && cuts_in_upgrade begin end && cuts_in_revert first && cuts_in_revert second && blackout_in_trial || return
 [ "${ROUNDS:-1}" = 1 ] || cuts_in_upgrade end begin

@@ -87,3 +87,18 @@ cuts_in_revert() { # NAME
 	set_traps "$1" install-half-configured revert-{begin,half-installed,half-configured,end}
 	verify "the hub asks for a release that cannot start" order cannot-start && cut_at_traps && expect_revert 'dpkg|start'
 }
+
+# The shop must start again with the writes that the bad release has acknowledged as the leader.
+blackout_in_trial() {
+	local name tried
+	begin_case "both machines lose their power while a bad release leads" 60 || return
+	tried=$(leader)
+	set_traps "$tried" verify-end
+	verify "the hub asks for a release that cannot reach it" order cannot-sync &&
+		verify "the upgrade reaches the trap" within 400 sprung_trap &&
+		verify "$tried is held at verify-end" is_held_at "$tried" verify-end && verify "it leads" leads "$tried" &&
+		verify "both machines lose their power" cut_power first second || return
+	rm "$work/www/traps/$tried/verify-end"
+	for name in first second; do verify "$name boots" boot $name || return; done
+	expect_revert 'has failed'
+}

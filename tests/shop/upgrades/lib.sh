@@ -74,8 +74,10 @@ start_load() {
 	done 2>/dev/null | while read -r line; do
 		[[ ! $line =~ \"(load-[a-z0-9]+)\" ]] || echo "${BASH_REMATCH[1]} $((${EPOCHREALTIME/[.,]/} / 1000))"
 	done >>"$work/acknowledged" &
-	retry 60 grep -q ^load- "$work/acknowledged"
+	load_continues
 }
+load_count() { grep -c ^load- "$work/acknowledged"; }
+load_continues() { retry 60 prints_other "$(load_count)" load_count; }
 
 shop_works() {
 	both_in_sync && site_in_sync && write_once 10.0.0.1 && write_once 10.0.0.2 && nodes_untainted &&
@@ -140,7 +142,7 @@ begin_case() {
 # end_case VERSION : both machines run this version, and nothing is lost.
 end_case() {
 	local name
-	await "the shop works" shop_works || return
+	await "the shop works" shop_works && verify "the load continues" load_continues || return
 	for name in first second; do
 		verify "$name runs $1, and its package is intact" runs_release $name "$1" || return
 		await "$name has removed its supervisor" is_unsupervised $name
