@@ -63,6 +63,8 @@ cut_at_traps() {
 		previous=$name
 		verify "$name is held at $point" is_held_at "$name" "$point" && verify "it loses its power" cut_power "$name" || return
 		rm "$work/www/traps/$name/$point"
+		# A machine also reports when it loses the race for the turn, which would spring this trap too early.
+		[[ $point != verify-* ]] || set_traps "$name" "report-${point#*-}"
 		await "the other machine accepts writes" write_once "$VIRTUAL_IP"
 		verify "$name boots" boot "$name" || return
 	done
@@ -71,10 +73,10 @@ cut_at_traps() {
 # cuts_in_upgrade begin|end begin|end : where in each step the leader and the follower lose their power.
 cuts_in_upgrade() {
 	local name edge
-	begin_case "a power cut at each step: at its $1 on the leader, and at its $2 on the follower" 300 || return
+	begin_case "a power cut at each STEP-$1 on the leader, and at each STEP-$2 on the follower" 300 || return
 	name=$(leader)
 	for edge; do
-		set_traps "$name" {download,claim,snapshot,arm,install,verify,report}-"$edge" install-half-{installed,configured}
+		set_traps "$name" {download,claim,snapshot,arm,install,verify}-"$edge" install-half-{installed,configured}
 		name=$(other "$name")
 	done
 	verify "the hub asks for a good release" order good && cut_at_traps && expect_upgrade
