@@ -9,6 +9,8 @@
 . "$here/upgrades/releases.sh"
 
 UPGRADE_S=900 # the patience for an upgrade of both machines
+# shellcheck disable=SC2034
+PULL=0 # A power cut right after a pull leaves containerd with an image of empty files.
 
 # --- the shop ---
 
