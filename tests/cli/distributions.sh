@@ -38,6 +38,8 @@ encryption_config() { # NAME SECRET
 }
 ok "a server starts" start "$data"
 ok "an empty server has no findings" is_quiet
+printf '\0k8s\1data' | store /registry/minions/a
+ok "compressed objects are reported" finds '^warning: .*compressed 1 stored object'
 echo node | store /registry/minions/a
 encrypted aescbc key1 aes-256-cbc "$iv" "$iv" | store /registry/secrets/shop/db
 ok "a replacement without a distribution needs the keys" finds '^warning: .*kubeadm.*k0s.*: ca.crt, .*sa.pub;'

@@ -15,7 +15,7 @@ give() { eventually apply "$1" >/dev/null || die "cannot apply $1"; }
 has() { eventually prints "$3" "$1" -n shop get light door -o "jsonpath=$2"; } # site|fleet TEMPLATE VALUE
 report() { eventually site patch light door --subresource status --type merge -p "status: {color: $1}" >/dev/null; }
 is_cbor() { # PREFIX at the hub
-	"$ETCD_BIN/etcdctl" --endpoints "$(keys_endpoint "$work/hub")" get "$1/registry/example.com/lights/shop/door" -w json |
+	"$ETCD_BIN/etcdctl" get "$1/registry/example.com/lights/shop/door" -w json |
 		jq -en 'input | .kvs[0].value | startswith("2dn3")'
 }
 release() {
@@ -66,7 +66,9 @@ check "a Site keeps its labels" eventually prints 'Away first' \
 release 3
 report yellow
 wire berlin up >/dev/null
-check "a disconnected site gets the release" has site '{.spec.version}' 3
+check "a disconnected site gets the release, and keeps its status" has site '{.spec.version} {.status.color}' '3 yellow'
+report blue
+check "the next status completes the rollout" placement_completes shop
 
 site patch light door --type merge -p '{"spec": {"version": 9}}' >/dev/null
 check "a local change is reported" eventually prints 1 placement_field shop .sites.modified

@@ -139,6 +139,8 @@ static enum err examine_key(void *context, const struct kv *kv, char *problem)
 	facts->has_api_server |= is_of_api_server(object) && kv->mod_revision > facts->restored;
 	if (begins_with(kv->value, "k8s:enc:"))
 		count_encrypted(facts, kv->value);
+	/* The API server's storage compression writes this magic number. */
+	facts->compressed_objects += kv->value.size > 4 && !memcmp(kv->value.data, "\0k8s", 4);
 	return ERR_OK;
 }
 

@@ -32,6 +32,7 @@ struct cluster_facts {
 	char k3s_token_hash[K3S_TOKEN_HASH_DIGITS + 1]; /* of the key /bootstrap/HASH, or "" */
 	struct cluster_key keys[CLUSTER_KEYS_MAX];
 	size_t key_count;
+	int64_t compressed_objects;
 	bool has_own_node;
 	char node_address[64];	 /* the first InternalIP of that Node, or "" */
 	bool has_wrong_password; /* according to the newest Event about its k3s node password */

@@ -246,6 +246,12 @@ void doctor_distribution(struct doctor *doctor, const struct cluster_facts *fact
 		check_embedded_etcd(doctor, &k3s);
 	if (!facts)
 		return;
+	if (facts->compressed_objects)
+		findings_say(doctor->findings, FINDING_WARNING, SUBJECT,
+			     "remove storage-compression-config from the API server's flags, and "
+			     "write the objects again with `kubectl replace`",
+			     "the API server has compressed %s, which kedge cannot query or merge",
+			     COUNTED(facts->compressed_objects, "stored object"));
 	if (has_k3s && !strcmp(k3s.program, "k3s"))
 		k3s_node_check(doctor->findings, node_name, facts);
 	if (facts->k3s_token_hash[0])

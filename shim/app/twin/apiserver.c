@@ -96,8 +96,12 @@ static bool has_extra_flag(const struct invocation *call, const char *flag)
 
 	for (size_t i = 0; i < count; i++) {
 		const char *name = extra[i] + strspn(extra[i], "-");
+		size_t at = 0;
 
-		if (bytes_equal(bytes_of(name, strcspn(name, "=")), bytes_of_string(flag)))
+		/* Kubernetes also accepts underscores in the name of a flag. */
+		while (flag[at] && flag[at] == (name[at] == '_' ? '-' : name[at]))
+			at++;
+		if (!flag[at] && (!name[at] || name[at] == '='))
 			return true;
 	}
 	return false;
@@ -208,9 +212,9 @@ static int check_extra_flags(const struct invocation *call)
 	};
 
 	if (has_extra_flag(call, "storage-compression-config"))
-		return verb_usage_error(
-			call, "--kube-apiserver-arg cannot set storage-compression-config,"
-			      " because kedge cannot read compressed objects.");
+		return verb_usage_error(call,
+					"--kube-apiserver-arg cannot turn on storage compression,"
+					" because kedge cannot read compressed objects.");
 	for (size_t k = 0; k < sizeof(own) / sizeof(*own); k++)
 		if (has_extra_flag(call, own[k][0]))
 			return verb_usage_error(call, "--kube-apiserver-arg cannot set %s.%s%s%s",

@@ -75,7 +75,7 @@ node new a v1.38.0
 check "a site that is too old for the binary" ends_with 1 kube-apiserver-1.33 twin old -- true
 check "a site that is newer than the binary" ends_with 1 kube-apiserver-1.38 twin new -- true
 check "no kube-apiserver" ends_with 1 stable-1.35 env -u KEDGE_KUBE_APISERVER PATH="$work/empty" "$kedge" twin berlin -- /bin/true
-check "compressed storage" ends_with 2 compressed twin berlin --kube-apiserver-arg storage-compression-config=x -- true
+check "compressed storage" ends_with 2 compressed twin berlin --kube-apiserver-arg storage_compression-config=x -- true
 check "another prefix" ends_with 2 etcd-prefix twin berlin --kube-apiserver-arg etcd-prefix=/x -- true
 check "a bad range" ends_with 2 10.0.0.0/31 twin berlin --service-cluster-ip-range 10.0.0.0/31 -- true
 check "a port in use" ends_with 1 'in use' twin berlin --address "${plain#http://}" -- true
