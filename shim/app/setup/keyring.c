@@ -6,8 +6,7 @@
 
 #include <ctype.h>
 
-#define REMEDY \
-	". Use the file that `gpg --export --export-options export-minimal KEY-ID` writes"
+#define REMEDY ". Use the file release.gpg that apt-repository.sh writes"
 #define PRIVATE "contains a private key, which must never be at a site" REMEDY
 #define DAMAGED "is incomplete or damaged" REMEDY
 #define TOO_LARGE "has more than 6 KiB of keys and signatures" REMEDY
