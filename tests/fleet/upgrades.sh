@@ -63,13 +63,13 @@ test_failure() {
 	check "it ends the halt" placement_reaches "$app" Progressing
 }
 
-# A delivery and a report can cross on the link.
+# A delivery and a report can cross on the link. Like an API server, the controller ends the value with a newline.
 test_crossing() {
 	local key=/sites/berlin/registry/kedge.dev/upgrades/$app/machines value
 	wire berlin cut >/dev/null
 	report third 'type: Ready, status: "False"'
 	value=$("$ETCD_BIN/etcdctl" get --print-value-only "$key" | jq -c '.spec.attempt = 3 | .metadata.generation += 1')
-	"$ETCD_BIN/etcdctl" put "$key" "$value" >/dev/null
+	"$ETCD_BIN/etcdctl" put "$key" <<<"$value" >/dev/null
 	wire berlin up >/dev/null
 	check "the hub's spec survives a crossing" has_field upgrade/machines .spec.attempt 3
 	check "so does the site's status" has_field upgrade/machines .status.turn third
