@@ -175,6 +175,8 @@ static struct object_health of_upgrade(const json_t *object)
 	const json_t *condition = stalled ? stalled : object_json_condition(object, "Ready");
 	const char *message = object_json_text(condition, "message");
 	const enum object_health_state state = stalled ? OBJECT_FAILED : OBJECT_PROGRESSING;
+	const int size = (int)strcspn(message, "\n");
+	const bool has_full_stop = size && message[size - 1] == '.';
 
 	if (!condition || object_json_integer(object, "status.observedGeneration") !=
 				  object_json_integer(object, "metadata.generation"))
@@ -184,7 +186,7 @@ static struct object_health of_upgrade(const json_t *object)
 	if (!stalled && true_condition(object, "Ready"))
 		return ready;
 	return object_health_because(state, "%s%s%.*s", object_json_text(condition, "reason"),
-				     *message ? ": " : "", (int)strcspn(message, "\n"), message);
+				     *message ? ": " : "", size - has_full_stop, message);
 }
 
 /* `kubectl wait` ignores such a condition, too. */

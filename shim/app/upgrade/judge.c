@@ -261,8 +261,8 @@ static struct upgrade_verdict judge_progress(const struct upgrade_state *state,
 			       upgrade_check_failure(upgrade_check(state, facts, state->to)));
 	if (facts->package.is_held)
 		return held;
-	if (facts->package.is_locked)
-		return locked;
+	if (facts->package.is_locked) /* `kedge upgrade status` also sees the supervisor's dpkg. */
+		return verdict(locked.kind, locked.reason, "The upgrade waits for dpkg to finish.");
 	if (!strcmp(state->reason, REASON_REVERT_FAILED))
 		return verdict(UPGRADE_STALLS, state->reason, state->message);
 	return verdict(UPGRADE_PROCEEDS, REASON_UPGRADING, state->message);

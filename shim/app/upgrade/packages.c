@@ -170,6 +170,13 @@ static bool update_index(char why[UPGRADE_TEXT_BYTES])
 		return false;
 	if (upgrade_spawn(&child, APT("apt-get", "-qq", "update")))
 		return true;
+	/* The hub gets this message, so it does not quote the URL. */
+	if (strstr(child.output, "a Release file")) {
+		snprintf(why, UPGRADE_TEXT_BYTES,
+			 "apt finds no repository. Check its proxy, and the URL in %s.",
+			 UPGRADE_SOURCE_FILE);
+		return false;
+	}
 	if (strstr(child.output, "signature"))
 		return upgrade_child_failed(&child, "The repository's signature is invalid.", why);
 	return upgrade_child_failed(&child, "The repository's index cannot be downloaded.", why);

@@ -53,7 +53,7 @@ verify "it is refused" refuses "$lacking" DownloadFailed dependencies
 verify "a release that hangs is published" add_release "$hanging" hang
 
 set_apt 'Acquire::http::Proxy "http://shop:secret@198.51.100.254:8080";'
-verify "a wrong proxy of the system prevents the download" refuses "$hanging" DownloadFailed
+verify "a wrong proxy of the system prevents the download" refuses "$hanging" DownloadFailed 'Check its proxy'
 verify "that proxy has got the request" grep "GET $REPOSITORY/" "$work/www.log"
 set_apt 'Acquire::AllowInsecureRepositories "1"; Acquire::AllowDowngradeToInsecureRepositories "1";
 	APT::Get::AllowUnauthenticated "1";'

@@ -9,7 +9,7 @@
 #define READY "'type':'Ready','status':'True'"
 #define WORKING "'type':'Ready','status':'False','reason':'Upgrading'"
 #define WAITING "'type':'Ready','status':'False','reason':'" UPGRADE_WAITS_FOR_WINDOW "'"
-#define STALLED "'type':'Stalled','status':'True','reason':'Reverted','message':'till-1\\nlog'"
+#define STALLED "'type':'Stalled','status':'True','reason':'Reverted','message':'till-1.\\nlog'"
 
 #define assert_version(text) assert_string_equal(at_site("spec.kedge"), text)
 #define assert_window(text) \
