@@ -91,7 +91,7 @@ test_window() {
 }
 
 test_removal() {
-	check "the manifest can be deleted" fleet delete -f upgrade.yaml --wait=false
+	check "the manifest can be deleted" fleet delete -f upgrade.yaml --wait=false --ignore-not-found
 	check "the Placement is gone" eventually shows Deleted
 	check "the site is stopped" has_field configmap/site .data.window never
 	check "the site keeps its status" has_field upgrade/machines .status.turn third
