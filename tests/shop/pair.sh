@@ -63,6 +63,7 @@ write_gaps() {
 
 has_all_writes() { # NAME
 	cut -d ' ' -f 1 "$work/acknowledged" | sort >"$work/expected"
-	api "$(address_of "$1")" /api/v1/namespaces/default/configmaps | jq -r '.items[].metadata.name' | sort >"$work/found"
+	api "$(address_of "$1")" '/api/v1/namespaces/default/configmaps?pretty=false' --max-time 120 |
+		jq -r '.items[].metadata.name' | sort >"$work/found"
 	[ -s "$work/expected" ] && prints_nothing comm -23 "$work/expected" "$work/found"
 }
