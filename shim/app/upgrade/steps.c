@@ -199,7 +199,8 @@ static bool begin_revert(struct upgrade_agent *agent, const char *cause, const c
 {
 	struct upgrade_state *state = &agent->state;
 
-	explain(state, "", "The upgrade to %s has failed. %s %s", state->to, cause, details);
+	explain(state, "", "The upgrade to %s has failed, with this finding: %s%s%s", state->to,
+		cause, details[0] && details[0] != '\n' ? " " : "", details);
 	if (agent->perform(agent, UPGRADE_DO_READ_JOURNAL))
 		explain(state, "", "%s%s", state->message, agent->output);
 	state->reverts++;
