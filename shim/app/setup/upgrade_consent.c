@@ -72,7 +72,7 @@ static bool take_url(const char *given, struct upgrade_consent *consent)
 	credentials = bytes_of(host, (size_t)(at - host));
 	decode_percent(slice_cut(&credentials, ':'), consent->login);
 	decode_percent(credentials, consent->password);
-	memmove(host, at + 1, strlen(at));
+	memmove(host, at + 1, strlen(at + 1) + 1);
 	return true;
 }
 
