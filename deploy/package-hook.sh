@@ -170,6 +170,8 @@ remove() {
 	cd "${DPKG_ROOT:-}/"
 	rm -rf etc/systemd/system/kedge-upgrade-*.service etc/systemd/system/*.wants/kedge-upgrade-*.service \
 		var/lib/kedge-upgrade/state.json ".${record%/*}"
+	# `configure` has replaced a static binary with such a link.
+	find usr/local/bin/kedge opt/bin/kedge var/opt/bin/kedge -maxdepth 0 -lname /usr/bin/kedge -delete 2>/dev/null || true
 }
 
 case ${1:-} in
