@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define HUB_LAG_MS_MAX 30000
+#define DISK_IS_FULL "The disk is full. The upgrade continues when it has space."
 #define DELAYS_UNTIL_STALLED 3 /* one lost connection must not halt a rollout */
 
 /* --- health ----------------------------------------------------------------------------------- */
@@ -246,7 +247,9 @@ struct upgrade_verdict upgrade_judge(const struct upgrade_state *state,
 	if (!facts->request[0] || strcmp(state->request, facts->request) != 0)
 		return verdict(UPGRADE_WAITS, "NotRequested", "No upgrade is requested.");
 	result = judge_request(state, facts);
-	return result.kind == UPGRADE_PROCEEDS ? judge_site(state, facts) : result;
+	if (result.kind != UPGRADE_PROCEEDS)
+		return result;
+	return facts->is_disk_full ? unhealthy(DISK_IS_FULL) : judge_site(state, facts);
 }
 
 /* --- the report ------------------------------------------------------------------------------- */
@@ -256,6 +259,8 @@ static struct upgrade_verdict judge_progress(const struct upgrade_state *state,
 {
 	if (state->step < UPGRADE_INSTALL)
 		return upgrade_judge(state, facts);
+	if (facts->is_disk_full)
+		return unhealthy(DISK_IS_FULL);
 	if (state->step == UPGRADE_VERIFY)
 		return verdict(UPGRADE_PROCEEDS, REASON_UPGRADING,
 			       upgrade_check_failure(upgrade_check(state, facts, state->to)));

@@ -51,6 +51,7 @@ struct upgrade_facts {
 	char node[UPGRADE_WORD_BYTES];
 	char member_id[UPGRADE_WORD_BYTES], peer_id[UPGRADE_WORD_BYTES]; /* in a pair, or "" */
 	bool has_consent;
+	bool is_disk_full; /* so full that no version of the server could start */
 	struct installed_package package;
 	struct running_server server;
 	char invocation[UPGRADE_WORD_BYTES]; /* changes when the server restarts */

@@ -12,12 +12,14 @@
 #include "shim/app/upkeep/upkeep.h"
 #include "shim/base/base64.h"
 #include "shim/base/clock.h"
+#include "shim/base/limits.h"
 #include "shim/base/small_file.h"
 #include "shim/pair/state.h"
 #include "sync/kube/upgrade_definition.h"
 #include "sync/object/object_json.h"
 
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define NAMESPACE "/api/v1/namespaces/" UPGRADE_NAMESPACE
@@ -27,6 +29,8 @@
 #define PROBE "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kedge-upgrade"
 #define APPLY "?fieldManager=kedge-upgrade&force=true"
 #define HTTP_NOT_FOUND 404
+/* This is less than the store's reserve, so a release that only writes too much is reverted. */
+#define START_BYTES ((uint64_t)4 * MIB)
 
 /* A machine that replaces a member inherits its claim and its report, and corrects both. */
 static const char *const members[] = {"first", "second"};
@@ -71,6 +75,14 @@ static bool try_write(const struct upgrade_view *view)
 	return ok;
 }
 
+static bool is_full(const char *directory)
+{
+	struct statvfs disk;
+
+	return !statvfs(directory, &disk) && disk.f_blocks &&
+	       (disk.f_bavail * disk.f_frsize < START_BYTES || (disk.f_files && !disk.f_favail));
+}
+
 static void read_server(struct upgrade_view *view, struct upgrade_facts *facts)
 {
 	struct member_record member;
@@ -81,6 +93,7 @@ static void read_server(struct upgrade_view *view, struct upgrade_facts *facts)
 		survey_begin(&survey);
 		for (int attempt = 0; attempt < 2 && !survey.status; attempt++)
 			survey.status = survey_ask_server(&survey);
+		facts->is_disk_full = is_full(config.data_dir);
 	}
 	upgrade_read_server(survey.status, &facts->server);
 	if (facts->server.is_pair && pair_state_read(config.data_dir, &member)) {

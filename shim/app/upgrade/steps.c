@@ -9,7 +9,7 @@
 #define RESTARTS_MAX 5 /* in one step; the release may be what reboots the machine */
 #define REVERTS_MAX 3 /* for one release, if they are inconclusive */
 #define CRASHES_MAX 2 /* an operator may have caused one restart */
-#define PEER_DEADLINES 5 /* the release may be why the peer is away */
+#define PEER_DEADLINES 5 /* the release may be why the peer is disconnected */
 #define SWITCHOVER_PAUSE_S 20
 #define OUTAGE_S_MAX 120 /* of an API that had worked with the new version */
 #define RECHECK_S 120 /* is short, so that a returning uplink is not taken for a cure */
@@ -60,6 +60,11 @@ static bool has_lasted(const struct upgrade_agent *agent, int64_t seconds)
 static bool has_package(const struct upgrade_agent *agent, const char *version)
 {
 	return agent->facts.package.is_configured && !strcmp(agent->facts.package.version, version);
+}
+
+static bool has_problem(const struct upgrade_agent *agent, enum problem_id id)
+{
+	return strstr(agent->facts.server.problems, problem_kinds[id].name);
 }
 
 static void switch_over(struct upgrade_agent *agent)
@@ -203,6 +208,8 @@ static bool begin_revert(struct upgrade_agent *agent, const char *cause, const c
 		cause, details[0] && details[0] != '\n' ? " " : "", details);
 	if (agent->perform(agent, UPGRADE_DO_READ_JOURNAL))
 		explain(state, "", "%s%s", state->message, agent->output);
+	/* The revert frees its reserve, so the old version could seem to cure a lack of space. */
+	state->is_excused |= agent->facts.is_disk_full || has_problem(agent, PROBLEM_DATABASE_FULL);
 	state->reverts++;
 	return enter(agent, UPGRADE_REVERT);
 }
@@ -218,7 +225,8 @@ static bool install(struct upgrade_agent *agent)
 	if (agent->progress.installs && !facts->package.is_locked) {
 		/* If dpkg has not even unpacked the package, the disk may have been full. */
 		state->is_excused = is_untouched;
-		return begin_revert(agent, "dpkg cannot install the package.", state->message);
+		return begin_revert(agent, "dpkg cannot install the package, or start its server.",
+				    state->message);
 	}
 	/* After a power cut, this may be the only member that serves. */
 	if (is_untouched &&
@@ -370,8 +378,7 @@ static bool revert(struct upgrade_agent *agent)
 	if (!has_package(agent, state->from))
 		return reinstall(agent);
 	/* A clean restart ends the alarm about the crashes of the new version. */
-	bring_up(agent, state->from,
-		 strstr(facts->server.problems, problem_kinds[PROBLEM_RESTARTING].name));
+	bring_up(agent, state->from, has_problem(agent, PROBLEM_RESTARTING));
 	if (check == UPGRADE_CHECK_SERVER)
 		return has_lasted(agent, state->deadline_s) && reinstall(agent);
 	if (!agent->progress.is_reverted) {
@@ -400,6 +407,17 @@ static bool has_operator_intervened(const struct upgrade_agent *agent)
 	return agent->facts.package.is_configured;
 }
 
+/* The running server still serves reads and reports to the hub, but could not start again.  The
+ * checks say nothing about the release meanwhile, so its time starts anew. */
+static bool await_space(struct upgrade_agent *agent)
+{
+	struct upgrade_progress *progress = &agent->progress;
+
+	progress->since_s = progress->failed_s = agent->facts.now_s;
+	progress->served_s = progress->extension_s = 0;
+	return false;
+}
+
 static bool supervise(struct upgrade_agent *agent)
 {
 	struct upgrade_state *state = &agent->state;
@@ -410,6 +428,8 @@ static bool supervise(struct upgrade_agent *agent)
 			agent->facts.package.version);
 		return enter(agent, UPGRADE_REPORT);
 	}
+	if (agent->facts.is_disk_full && agent->facts.server.version[0])
+		return await_space(agent);
 	if (state->step == UPGRADE_REVERT)
 		return revert(agent);
 	if (state->restarts > RESTARTS_MAX) {

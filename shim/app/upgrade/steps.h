@@ -31,7 +31,7 @@ enum upgrade_action {
 struct upgrade_progress {
 	bool has_begun;
 	int64_t since_s;     /* the deadline counts from this time */
-	int64_t extension_s; /* of the deadline, while the peer is away */
+	int64_t extension_s; /* of the deadline, while the peer is disconnected */
 	int64_t failed_s;    /* when a check last failed */
 	int64_t served_s;    /* when a write last succeeded, or 0 */
 	int64_t next_switchover_s, next_install_s;

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154,SC2016
-# The upgrade agent on a single machine without a hub: trouble with apt and dpkg, a program that hangs, and two minor
-# versions in a row. The timer is delayed, so the scenario decides when the agent runs.
+# The upgrade agent on a single machine without a hub: trouble with apt and dpkg, a program that hangs, a full disk,
+# and two minor versions in a row. The timer is delayed, so the scenario decides when the agent runs.
 
 # shellcheck source=tests/shop/upgrades/lib.sh
 . "$here/upgrades/lib.sh"
@@ -17,7 +17,7 @@ set_up() {
 		start_k3s solo
 }
 agent() { # REASON [PATTERN] : one run has this result
-	on solo kedge upgrade run --settle 5s --deadline "${DEADLINE:-3m}" --output json |
+	on solo kedge upgrade run --settle "${SETTLE:-5s}" --deadline "${DEADLINE:-3m}" --output json |
 		holds "debug | .reason == \"$1\" and (.text | test(\"${2:-}\") and (contains(\"secret\") | not))"
 }
 object() { # [CURL-OPTION...]
@@ -37,6 +37,7 @@ add_release() { # VERSION [COMMAND...] : the command changes the package's files
 }
 hang() { printf '#!/bin/sh\nexec sleep infinity\n' | tee DEBIAN/postrm >usr/bin/kedge; }
 condition() { object | holds "any(.status.conditions[]; .type == \"$1\" and .status == \"True\")"; }
+fill_disk() { on solo sh -c 'fallocate --length $(($(stat -f -c "%a * %S" /srv) + 1048576)) /srv/filler'; }
 traces() { on solo find $STATE -printf '%p %T@\n' && on solo journalctl --quiet --unit kedge-upgrade; }
 
 verify "the machine is set up" set_up || return
@@ -88,7 +89,16 @@ for unit in kedge.socket k3s; do await "$unit runs" on solo systemctl is-active 
 await "no alarm remains" on solo kedge status --check
 
 verify "the missing minor version is published" add_release "$next" && verify "the last one is requested" request "$last"
-PATIENCE_S=600 await "the agent reaches it" agent Upgraded || return
+DEADLINE=40s SETTLE=15s await "the agent begins" agent Upgrading &&
+	await "the release is on trial" on solo grep '"step": "verify"' $STATE/state.json || return
+server=$(invocation solo kedge)
+verify "another program fills the disk" fill_disk
+await "the agent names the disk" agent NotHealthy 'disk is full'
+sleep 50 # beyond the deadline
+verify "the server has not restarted" prints "$server" invocation solo kedge
+verify "Kubernetes still serves reads" object
+on solo rm /srv/filler
+PATIENCE_S=600 await "the agent reaches the last version" agent Upgraded || return
 await "the object is ready" condition Ready
 verify "the package is intact" runs_release solo "$last"
 verify "only the last two packages are kept" prints "$(printf 'kedge_%s_verified.deb\n' "$next" "$last")" \

@@ -48,7 +48,7 @@ static struct {
 	int64_t now_s;
 	const char *target, *closed_window;
 	enum flaw flaw;
-	bool is_offline, lacks_witness, is_node_down;
+	bool is_offline, lacks_witness, is_node_down, is_disk_full, lacks_space;
 	unsigned failing; /* a bit for each action */
 	int moments_until_cut;
 	jmp_buf cut;
@@ -76,6 +76,7 @@ static void observe(int i)
 		site.leader = !site.leader;
 	*facts = (struct upgrade_facts){.now_s = site.now_s - machine->off_until_s + 1,
 					.has_consent = !machine->refuses,
+					.is_disk_full = site.is_disk_full,
 					.package = machine->package,
 					.node = {(char)('a' + i)},
 					.boot = {(char)('a' + machine->boots)}};
@@ -93,11 +94,14 @@ static void observe(int i)
 							  !has_flaw(i, CANNOT_SYNC)};
 	UPGRADE_SET(facts->server.version, machine->package.version);
 	UPGRADE_SET(facts->server.problems, has_flaw(i, RAISES_PROBLEM) ? "Old New " : "Old ");
+	if (site.lacks_space)
+		UPGRADE_SET(facts->server.problems, "KedgeDatabaseFull ");
 	snprintf(facts->invocation, UPGRADE_WORD_BYTES, "%d",
 		 has_flaw(i, CRASHES) ? (int)site.now_s / 90 : 0);
 	if (has_flaw(site.leader, CANNOT_LEAD))
 		return;
-	facts->has_api = facts->can_write = facts->is_node_ready = true;
+	facts->has_api = facts->is_node_ready = true;
+	facts->can_write = !site.is_disk_full;
 	facts->is_peer_node_ready = !site.is_node_down;
 	if (site.target) {
 		UPGRADE_SET(facts->target, site.target);
@@ -130,11 +134,12 @@ static bool dpkg(int i, const char *version)
 	assert_not_in_range(peer->disk.step, UPGRADE_INSTALL, UPGRADE_REVERT);
 	assert_false(machine->package.is_held || machine->package.is_locked);
 	assert_true(site.count == 1 || abs(version[2] - peer->package.version[2]) <= 1);
+	assert_false(site.is_disk_full && runs(i));
 	machine->package.is_configured = machine->is_flushed = false;
 	maybe_cut_power();
 	UPGRADE_SET(machine->package.version, version);
 	maybe_cut_power();
-	machine->package.is_configured = !has_flaw(i, CANNOT_START);
+	machine->package.is_configured = !has_flaw(i, CANNOT_START) && !site.is_disk_full;
 	return machine->package.is_configured;
 }
 
@@ -399,7 +404,8 @@ static void an_obstacle_delays_the_upgrade_without_disk_writes(void **unused)
 {
 	bool *const obstacles[] = {&site.is_offline,	      &site.lacks_witness,
 				   &site.is_node_down,	      &first->package.is_held,
-				   &first->package.is_locked, &second->refuses};
+				   &first->package.is_locked, &second->refuses,
+				   &site.is_disk_full};
 
 	(void)unused;
 	for (size_t i = 0; i < sizeof(obstacles) / sizeof(*obstacles); i++) {
@@ -451,6 +457,38 @@ static void the_claim_lasts_until_its_machine_is_replaced(void **unused)
 	pass_hours(24);
 	assert_int_equal(site.holder, 0);
 	replace(first);
+	assert_settles_at(NEW);
+}
+
+static void a_full_disk_neither_stops_the_server_nor_decides_the_result(void **unused)
+{
+	(void)unused;
+	for (enum upgrade_step step = UPGRADE_INSTALL; step <= UPGRADE_REVERT; step++) {
+		begin(1, step == UPGRADE_REVERT ? CANNOT_SYNC : FLAWLESS);
+		reach(first, step);
+		site.is_disk_full = true;
+		pass_hours(2);
+		assert_status("", "NotHealthy");
+		site.is_disk_full = false;
+		assert_settles_at(site.flaw ? OLD : NEW);
+		assert_int_equal(first->installs, 1);
+	}
+}
+
+static void a_failure_for_lack_of_space_is_retried(void **unused)
+{
+	(void)unused;
+	begin(1, FLAWLESS);
+	reach(first, UPGRADE_VERIFY);
+	site.is_disk_full = true;
+	first->package.is_configured = false;
+	reach(first, UPGRADE_REVERT);
+	pass_hours(1);
+	site.is_disk_full = false;
+	reach(first, UPGRADE_VERIFY);
+	site.lacks_space = true;
+	reach(first, UPGRADE_REVERT);
+	site.lacks_space = false;
 	assert_settles_at(NEW);
 }
 
@@ -626,6 +664,8 @@ int main(void)
 		cmocka_unit_test(
 			a_withdrawn_permission_stops_only_an_upgrade_that_has_not_installed),
 		cmocka_unit_test(the_claim_lasts_until_its_machine_is_replaced),
+		cmocka_unit_test(a_full_disk_neither_stops_the_server_nor_decides_the_result),
+		cmocka_unit_test(a_failure_for_lack_of_space_is_retried),
 		cmocka_unit_test(a_failure_that_the_old_version_shares_is_retried_twice),
 		cmocka_unit_test(the_only_serving_member_is_not_interrupted),
 		cmocka_unit_test(an_outage_of_the_api_does_not_last_until_the_deadline),
