@@ -56,7 +56,7 @@ static void dial(struct links *links)
 		wait(links);
 		return;
 	}
-	dialer->link->caller.uses_legacy_name = dialer->tls_failure[0] != 0;
+	dialer->link->caller.uses_legacy_name = dialer->first_failure[0] != 0;
 	dialer->link->is_metered = dialer->backoff.is_metered;
 	count(&links->counters.dials, 1);
 	list_append(&links->all, &dialer->link->at);
@@ -86,7 +86,7 @@ void dial_is_up(struct links *links, const struct link *link)
 	dialer->is_refused = dialer->is_revoked = false;
 	dialer->backoff.doubling_ms = 0;
 	dialer->up_ms = now_ms();
-	dialer->tls_failure[0] = 0;
+	dialer->first_failure[0] = 0;
 	tell(links, link, ROUTE_NONE, LINK_LINKED);
 }
 
@@ -139,16 +139,17 @@ void dial_is_down(struct links *links, struct link *link, const char *why)
 	note_failure(dialer, link);
 	dialer->is_revoked = link->caller.is_revoked || link->closing == LINK_REVOKED;
 	if (link->caller.may_need_legacy_name) {
-		snprintf(dialer->tls_failure, sizeof(dialer->tls_failure), "%s", why);
+		snprintf(dialer->first_failure, sizeof(dialer->first_failure), "%s", why);
+		dialer->first_step = step;
 		dial(links);
 		return;
 	}
 	/* A failure with the legacy name is reported only if it got further. */
-	if (dialer->tls_failure[0] && step != ROUTE_ADMISSION && step != ROUTE_NONE)
-		tell(links, link, ROUTE_TLS, dialer->tls_failure);
+	if (dialer->first_failure[0] && step <= dialer->first_step && step != ROUTE_NONE)
+		tell(links, link, dialer->first_step, dialer->first_failure);
 	else
 		tell(links, link, step, why);
-	dialer->tls_failure[0] = 0;
+	dialer->first_failure[0] = 0;
 	if (!link->is_up) {
 		try_next(links);
 		return;

@@ -192,10 +192,12 @@ static void explain_connection(const struct route *route, const char *details,
 	failure->is_untrusted = cause->mark && !strcmp(cause->text, UNTRUSTED);
 	failure->is_refusal = cause->step == ROUTE_TLS && strcmp(cause->text, CLOSED) != 0 &&
 			      strcmp(cause->text, NO_RESPONSE) != 0;
-	/* A second timeout would only delay the attempt at the next hub. */
-	failure->may_need_legacy_name = cause->step == ROUTE_TLS &&
-					strcmp(cause->text, NO_RESPONSE) != 0 &&
-					strcmp(route->server_name, LINK_SERVER_NAME) != 0;
+	/* gRPC reports on only one address of a name, so a TCP failure can hide a TLS failure at
+	 * another.  A second timeout would only delay the attempt at the next hub. */
+	failure->may_need_legacy_name =
+		(cause->step == ROUTE_TLS || (cause->step == ROUTE_TCP && !has_proxy)) &&
+		strcmp(cause->text, NO_RESPONSE) != 0 &&
+		strcmp(route->server_name, LINK_SERVER_NAME) != 0;
 }
 
 enum status route_refusal_status(enum link_verdict verdict)

@@ -6,7 +6,7 @@
  * The TLS server name (SNI) is the host name of the hub's address, so that an ingress can route by
  * name.  The hub's certificate is still checked for LINK_SERVER_NAME, whatever name was sent.
  * Releases up to 0.3.0 sent LINK_SERVER_NAME; it is still sent for an IP address, and in a second
- * attempt after a TLS failure, because an ingress may be configured for that name only.
+ * attempt after a refusal, because an ingress may be configured for that name only.
  *
  * Ownership: a route holds the proxy's password; route_fini() erases it.  Threads: any. */
 #ifndef SYNC_LINK_ROUTE_H

@@ -144,6 +144,10 @@ static void test_a_timeout_is_not_retried_with_the_legacy_name(void **state)
 		      "failed to connect to all addresses; last error: Socket closed", &failure);
 	assert_true(failure.may_need_legacy_name);
 	route_explain(&route, GRPC_STATUS_UNAVAILABLE,
+		      "failed to connect to all addresses; last error: Connection refused",
+		      &failure);
+	assert_true(failure.may_need_legacy_name);
+	route_explain(&route, GRPC_STATUS_UNAVAILABLE,
 		      "failed to connect to all addresses; last error: Handshake read failed",
 		      &failure);
 	assert_int_equal(failure.step, ROUTE_TLS);
