@@ -408,7 +408,7 @@ static bool has_operator_intervened(const struct upgrade_agent *agent)
 }
 
 /* The running server still serves reads and reports to the hub, but could not start again.  The
- * checks say nothing about the release meanwhile, so its time starts anew. */
+ * checks say nothing about the release meanwhile, so its deadline restarts. */
 static bool await_space(struct upgrade_agent *agent)
 {
 	struct upgrade_progress *progress = &agent->progress;
