@@ -141,7 +141,7 @@ static bool write_route(int fd, const char *route, const char *socket_name)
 /* The addresses that objects name are at the sites, so the API server must not connect to them from
  * the hub's network.  The directory may be read-only, so the child inherits the configuration as a
  * file in memory.  Returns its descriptor, or -1. */
-static int add_egress(struct apiserver_words *words, const struct kubelet_socket *kubelet,
+static int add_egress(struct apiserver_words *words, const struct egress_socket *egress,
 		      bool blocks_urls)
 {
 	int fd = memfd_create("egress", 0);
@@ -149,12 +149,12 @@ static int add_egress(struct apiserver_words *words, const struct kubelet_socket
 
 	/* This socket cannot exist, because its parent is a file.  Clients see its path in the
 	 * error, so its name is the reason.  A path has at most 107 bytes. */
-	snprintf(blocked, sizeof(blocked), "/proc/self/fd/%d/ (" KUBELET_BLOCKED ")", fd);
+	snprintf(blocked, sizeof(blocked), "/proc/self/fd/%d/ (" EGRESS_BLOCKED ")", fd);
 	if (fd < 0 ||
 	    dprintf(fd, "apiVersion: apiserver.k8s.io/v1beta1\n"
 			"kind: EgressSelectorConfiguration\n"
 			"egressSelections:\n") < 0 ||
-	    !write_route(fd, "cluster", kubelet ? kubelet_socket_name(kubelet) : blocked) ||
+	    !write_route(fd, "cluster", egress ? egress_socket_name(egress) : blocked) ||
 	    (blocks_urls && !write_route(fd, "controlplane", blocked)))
 		words->is_incomplete = true;
 	add(words, "--egress-selector-config-file=/proc/self/fd/%d", fd);
@@ -193,8 +193,8 @@ static void add_all(struct apiserver_words *words, const struct apiserver *serve
 /* These flags come last, because the user's values would be meant for the real kubelets. */
 static void add_kubelet_client(struct apiserver_words *words, const char *dir)
 {
-	add(words, "--kubelet-client-certificate=%s/" APISERVER_KUBELET_CLIENT ".crt", dir);
-	add(words, "--kubelet-client-key=%s/" APISERVER_KUBELET_CLIENT ".key", dir);
+	add(words, "--kubelet-client-certificate=%s/" APISERVER_EGRESS_CLIENT ".crt", dir);
+	add(words, "--kubelet-client-key=%s/" APISERVER_EGRESS_CLIENT ".key", dir);
 	add(words, "--kubelet-certificate-authority=");
 }
 
@@ -264,10 +264,10 @@ static int launch(struct apiserver *server, const struct apiserver_settings *set
 	int status = EXIT_OK, egress_fd;
 
 	add(&words, "%s", settings->binary.path);
-	egress_fd = add_egress(&words, server->kubelet,
+	egress_fd = add_egress(&words, server->egress,
 			       settings->is_twin && may_block_urls(server->call));
 	add_all(&words, server, settings);
-	if (server->kubelet)
+	if (server->egress)
 		add_kubelet_client(&words, server->files.dir);
 	if (!server->is_service)
 		order.output_fd = open(apiserver_files_path(&server->files, LOG_NAME, path),
@@ -319,10 +319,9 @@ int apiserver_start(struct apiserver *server, const struct apiserver_settings *s
 	if (!status && service_range_store(server->hub.etcd, settings->registry,
 					   &settings->service_range, problem))
 		status = verb_cannot(problem, "store the range of cluster IPs");
-	if (!status && settings->kubelet_route &&
+	if (!status && settings->egress.serve &&
 	    !has_extra_flag(server->call, "egress-selector-config-file"))
-		status = kubelet_socket_start(settings->kubelet_route, &server->files,
-					      &server->kubelet);
+		status = egress_socket_start(&settings->egress, &server->files, &server->egress);
 	if (!status)
 		status = launch(server, settings);
 	if (!status)
@@ -358,8 +357,8 @@ bool apiserver_keep_running(struct apiserver *server, int64_t duration_ms, int *
 void apiserver_stop(struct apiserver *server)
 {
 	child_stop(&server->child, server->is_service ? STOP_GRACE_MS : 0);
-	kubelet_socket_stop(server->kubelet);
-	server->kubelet = NULL;
+	egress_socket_stop(server->egress);
+	server->egress = NULL;
 }
 
 int apiserver_open(struct apiserver *server, const struct invocation *call, bool is_service)

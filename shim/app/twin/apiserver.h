@@ -14,8 +14,8 @@
 #include "shim/app/runtime/systemd.h"
 #include "shim/app/twin/apiserver_port.h"
 #include "shim/app/twin/child.h"
+#include "shim/app/twin/egress_socket.h"
 #include "shim/app/twin/kube_version.h"
-#include "shim/app/twin/kubelet_socket.h"
 #include "shim/app/twin/service_range.h"
 
 #define APISERVER_ARGS_MAX 32 /* repetitions of --kube-apiserver-arg */
@@ -29,7 +29,7 @@ struct apiserver_settings {
 	const char *node_ports;
 	const char *disabled_admission_plugins;
 	bool is_twin; /* A site writes its objects, including the URLs of webhooks. */
-	const struct kubelet_route *kubelet_route; /* NULL: requests to kubelets are blocked */
+	struct egress_service egress; /* zeroed: all connections are blocked */
 };
 
 struct apiserver {
@@ -40,7 +40,7 @@ struct apiserver {
 	struct apiserver_files files;
 	struct systemd systemd;
 	struct child child;
-	struct kubelet_socket *kubelet; /* NULL: there is none */
+	struct egress_socket *egress; /* NULL: there is none */
 };
 
 /* Checks the flags, connects to the hub, and begins to catch signals. */

@@ -15,7 +15,7 @@
 #define APISERVER_KUBECONFIG "admin.conf"
 #define APISERVER_ADMIN "admin"			/* .crt and .key */
 #define APISERVER_SIGNER "service-account" /* .crt and .key, for tokens */
-#define APISERVER_KUBELET_CLIENT "client"  /* .crt and .key */
+#define APISERVER_EGRESS_CLIENT "client"  /* .crt and .key */
 #define APISERVER_PATH_BYTES (PATH_MAX + 32)
 
 struct apiserver_files {

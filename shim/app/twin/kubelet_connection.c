@@ -5,78 +5,15 @@
 #include "shim/app/twin/kubelet_http.h"
 #include "shim/app/twin/kubelet_relay.h"
 #include "shim/base/plain.h"
-#include "shim/net/host_port.h"
 
 #include <poll.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
-#define REQUEST_WAIT_S 30 /* The API server may open a connection and then not need it. */
 #define CONNECTION_LOST \
 	"the connection ended before the site responded. Check the site with `kedge status`."
 
-struct kubelet_connection {
-	const struct kubelet_route *route;
-	int fd;
-	SSL *tls; /* NULL until the CONNECT request is accepted */
-	struct bytes head;
-	uint8_t head_memory[KUBELET_HEAD_BYTES_MAX];
-};
-
-/* Reads single bytes, so that whatever follows the head stays in the connection. */
-static bool read_head(struct kubelet_connection *connection)
-{
-	struct bytes *head = &connection->head;
-
-	*head = bytes_of(connection->head_memory, 0);
-	while (head->size < KUBELET_HEAD_BYTES_MAX) {
-		uint8_t *at = connection->head_memory + head->size;
-
-		if ((connection->tls ? SSL_read(connection->tls, at, 1)
-				     : read(connection->fd, at, 1)) != 1)
-			return false;
-		if (++head->size >= 4 && !memcmp(at - 3, "\r\n\r\n", 4))
-			return true;
-	}
-	return false;
-}
-
-/* --- the CONNECT request ---------------------------------------------------------------------- */
-
-/* The API server inherits these variables.  It first asks for a connection to that proxy, and then
- * sends a second CONNECT request through it. */
-static bool is_proxy(struct bytes host)
-{
-	const char *url = getenv("HTTPS_PROXY");
-
-	if (!url || !url[0])
-		url = getenv("https_proxy");
-	return url && host.size && memmem(url, strlen(url), host.data, host.size);
-}
-
-/* A webhook is refused here, because after this step it would only report a wrong certificate. */
-static bool accept_connect(struct kubelet_connection *connection)
-{
-	while (read_head(connection)) {
-		struct host_port target =
-			host_port_split(kubelet_http_connect_target(connection->head));
-		bool is_kubelet = kubelet_route_has_port(connection->route, target.number);
-
-		if (!is_kubelet && !is_proxy(target.host)) {
-			dprintf(connection->fd, "HTTP/1.1 403 " KUBELET_BLOCKED "\r\n\r\n");
-			return false;
-		}
-		dprintf(connection->fd, "HTTP/1.1 200 OK\r\n\r\n");
-		if (is_kubelet)
-			return true;
-	}
-	return false;
-}
-
-/* --- the request to the kubelet --------------------------------------------------------------- */
-
-static void refuse(struct kubelet_connection *connection, int status, const char *message)
+static void refuse(struct egress_connection *connection, int status, const char *message)
 {
 	struct buffer response = BUFFER_INIT(KUBELET_REFUSAL_BYTES_MAX);
 
@@ -101,9 +38,10 @@ static bool read_hub_line(int apiserver_fd, int hub_fd, char line[POD_SOCKET_LIN
 	return false;
 }
 
-static void run_session(struct kubelet_connection *connection, int hub_fd,
+static void run_session(struct egress_connection *connection, int hub_fd,
 			const struct translator *translator)
 {
+	const struct kubelet_route *route = connection->service->context;
 	enum kubelet_relay_end end = KUBELET_RELAY_NO_RESPONSE;
 	char line[POD_SOCKET_LINE_BYTES], *message;
 
@@ -123,12 +61,12 @@ static void run_session(struct kubelet_connection *connection, int hub_fd,
 		plain_line(
 			stderr,
 			"kedge: warning: the connection to %s ended before the log was complete.",
-			connection->route->site);
+			route->site);
 }
 
-static void forward(struct kubelet_connection *connection, struct access_request *request)
+static void forward(struct egress_connection *connection, struct access_request *request)
 {
-	const struct kubelet_route *route = connection->route;
+	const struct kubelet_route *route = connection->service->context;
 	char problem[PROBLEM_BYTES] =
 		"cannot reach the site's Pods through the hub's endpoints alone. Run `kedge twin "
 		"SITE` "
@@ -148,56 +86,27 @@ static void forward(struct kubelet_connection *connection, struct access_request
 	close(hub_fd);
 }
 
-static bool is_kubelet_client(const SSL *tls)
-{
-	const X509 *presented = SSL_get0_peer_certificate(tls);
-
-	return presented && !X509_cmp(presented, SSL_get_certificate(tls));
-}
-
-/* If the socket were closed now, the API server's next write would fail, and it would discard the
- * output that it has not read yet. */
-static void await_disconnect(struct kubelet_connection *connection)
-{
-	setsockopt(connection->fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){0},
-		   sizeof(struct timeval));
-	(void)SSL_shutdown(connection->tls);
-	shutdown(connection->fd, SHUT_WR);
-	while (read(connection->fd, connection->head_memory, KUBELET_HEAD_BYTES_MAX) > 0)
-		continue;
-}
-
-static void serve_request(struct kubelet_connection *connection)
+static void serve(struct egress_connection *connection)
 {
 	struct access_request request;
-	bool is_complete = read_head(connection);
 
-	if (!is_complete && connection->head.size < KUBELET_HEAD_BYTES_MAX)
-		return;
-	if (!is_complete)
+	if (!connection->is_complete)
 		refuse(connection, 400,
 		       "cannot send the request to the site: it is larger than 16 KiB. Pass a long"
 		       " script on standard input instead of in an argument.");
-	else if (is_kubelet_client(connection->tls) &&
-		 kubelet_http_parse(connection->head, &request))
+	else if (connection->is_trusted && kubelet_http_parse(connection->head, &request))
 		forward(connection, &request);
 	else
 		refuse(connection, 403,
-		       KUBELET_BLOCKED ", except for logs, exec, attach and port-forward.");
-	await_disconnect(connection);
+		       EGRESS_BLOCKED ", except for logs, exec, attach and port-forward.");
 }
 
-void kubelet_connection_serve(const struct kubelet_route *route, SSL_CTX *identity, int fd)
+static bool has_port(const void *route, int port)
 {
-	struct kubelet_connection connection = {.route = route, .fd = fd};
-	const struct timeval wait = {.tv_sec = REQUEST_WAIT_S};
+	return kubelet_route_has_port(route, port);
+}
 
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait));
-	if (!accept_connect(&connection))
-		return;
-	connection.tls = SSL_new(identity);
-	if (connection.tls && SSL_set_fd(connection.tls, fd) == 1 &&
-	    SSL_accept(connection.tls) == 1)
-		serve_request(&connection);
-	SSL_free(connection.tls);
+struct egress_service kubelet_connection_service(struct kubelet_route *route)
+{
+	return (struct egress_service){.context = route, .has_port = has_port, .serve = serve};
 }

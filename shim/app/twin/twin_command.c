@@ -3,6 +3,7 @@
 
 #include "shim/app/cli/verb.h"
 #include "shim/app/twin/apiserver.h"
+#include "shim/app/twin/kubelet_connection.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/enrol/name.h"
@@ -287,7 +288,7 @@ static int read_flags(struct twin_session *twin)
 		.registry = twin->registry,
 		.node_ports = TWIN_NODE_PORTS,
 		.is_twin = true,
-		.kubelet_route = &twin->kubelet_route,
+		.egress = kubelet_connection_service(&twin->kubelet_route),
 		/* The site's webhooks cannot be reached from the cloud. */
 		.disabled_admission_plugins = "ValidatingAdmissionWebhook,MutatingAdmissionWebhook",
 	};
