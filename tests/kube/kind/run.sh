@@ -10,6 +10,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 . "$root/tests/lib/lib.sh"
 # shellcheck source=tests/kube/kind/engine.sh
 . "$root/tests/kube/kind/engine.sh"
+# shellcheck source=tests/kube/kind/cluster.sh
+. "$root/tests/kube/kind/cluster.sh"
 
 usage() {
 	cat <<'TEXT'
@@ -25,7 +27,7 @@ TEXT
 
 NETWORK=kedge-kind-wan
 SITE_NODE=kedge-berlin-control-plane HUB_NODE=kedge-cloud-control-plane
-TWIN_PORT=7443 SYNC_PORT=2390
+SYNC_PORT=2390
 keep='' remove='' bundle=''
 while [ $# -gt 0 ]; do
 	case $1 in
@@ -127,24 +129,6 @@ trap 'exit 130' INT TERM HUP
 mkdir "$work/bin"
 engine_prepare "$image" "$work/bin"
 export PATH=$work/bin:$PATH
-
-# cluster NAME SERVICES KEDGE.YAML : from the configuration that is in the bundle; what this image lacks is added.
-cluster() {
-	sed -e "s#amd64/kedge#$arch/kedge#; s#common/kedge.yaml#$3#" \
-		-e "/^- role: control-plane/a\\  extraPortMappings: [{containerPort: $TWIN_PORT, listenAddress: 127.0.0.1}]" \
-		"$bundle/common/kind/cluster.yaml" >"$work/$1.yaml"
-	cat >>"$work/$1.yaml" <<-YAML
-		- |
-		  kind: InitConfiguration
-		  skipPhases: [preflight, addon/coredns]
-		networking: {disableDefaultCNI: true, kubeProxyMode: nftables, serviceSubnet: $2}
-	YAML
-	(cd "$bundle" && "$kind" create cluster --name "$1" --config "$work/$1.yaml" --image "$image" \
-		--kubeconfig "$work/$1.conf" --retain --wait 5m) >"$work/$1.log" 2>&1 || {
-		tail -n 20 "$work/$1.log"
-		return 1
-	}
-}
 
 at() { # kedge-berlin|kedge-cloud|twin KUBECTL-ARGUMENT...
 	"$kube/kubectl" --kubeconfig "$work/$1.conf" --cache-dir "$work/kubectl" --request-timeout=20s "${@:2}"
