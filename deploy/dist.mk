@@ -33,5 +33,10 @@ test-deploy: deps
 	@tests/deploy/run.sh
 
 # Two Kubernetes clusters in containers, on kedge: the test tells its story, so the demonstration is the test.
-demo-kind test-kind: deps
+demo-kind: deps
 	@tests/kube/kind/run.sh $(if $(KEEP),--keep)
+
+# The demonstration also builds the release files that the test of the Helm chart needs.
+test-kind: deps
+	@tests/kube/kind/run.sh
+	@tests/kube/kind/chart/run.sh build/dist/$(DIST_VERSION)

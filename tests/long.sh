@@ -62,7 +62,7 @@ part hub_catch_up tests/sync/hub/heal.sh 5000
 part hub_moves tests/sync/hub/move.sh
 part hub_list tests/sync/hub/list.sh
 part hub_troubles tests/sync/hub/troubles.sh
-part hub_yaml tests/sync/hub/yaml.sh
+part hub_chart tests/deploy/chart.sh
 part twin_apiservers tests/fleet/twin/apiservers.sh
 part twin_apiservers_etcd env HUB=etcd tests/fleet/twin/apiservers.sh
 part twin_boundary tests/fleet/twin/boundary.sh

@@ -31,6 +31,7 @@ ok "the README has pages to lead to" [ "$(grep -c 'docs/' common/README.md)" -gt
 ok "and all of them are there" prints '' dead_links
 ok "the program runs" ./kedge version
 cd ../release || exit 1
+ok "the Helm chart is there" [ -s "kedge-hub-$VERSION.tgz" ]
 ok "every checksum is right" sha256sum --quiet -c SHA256SUMS
 ok "every file has one" [ "$(find . -type f ! -name 'SHA256SUMS*' | wc -l)" = "$(wc -l <SHA256SUMS)" ]
 verify() { openssl pkeyutl -verify -pubin -inkey ../public -rawin -in SHA256SUMS -sigfile SHA256SUMS.sig >/dev/null 2>&1; }

@@ -93,10 +93,13 @@ else
 	failed=$((failed + 1))
 fi
 pin=$(sed -n 's/^KUBE_PINNED=//p' tests/lib/lib.sh)
-if grep -qF "kube-apiserver:$pin\"" deploy/fleet.yaml && ! git grep -nE '[{]KUBE:[-=]v[0-9]'; then
+version=$(sed -n 's/^.define KEDGE_VERSION "\(.*\)"/\1/p' shim/base/version.h)
+chart=deploy/helm/kedge-hub
+if [ "$(grep -c ":$pin\$" $chart/values.yaml) $(grep -ci "version: $version\$" $chart/Chart.yaml)" = "2 2" ] &&
+	! git grep -nE '[{]KUBE:[-=]v[0-9]'; then
 	passed=$((passed + 1))
 else
-	echo "deploy/fleet.yaml must name Kubernetes $pin, and scripts must use KUBE_VERSION"
+	echo "$chart must name kedge $version and Kubernetes $pin, and scripts must use KUBE_VERSION"
 	failed=$((failed + 1))
 fi
 echo "$passed passed, $failed failed"

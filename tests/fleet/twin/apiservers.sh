@@ -120,8 +120,6 @@ test_fleet() {
 	start_fleet
 	check "it emulates the oldest site" prints "$minor" emulated_minor fleet
 	check "the site is ready" eventually fleet wait --for=condition=Ready site/berlin --timeout=1s
-	fleet create namespace kedge >/dev/null
-	check "the manifest is valid" fleet apply --dry-run=server --validate=strict -f "$root/deploy/fleet.yaml"
 	check "a site can be labelled" fleet label site berlin ring=canary
 	check "a site can be annotated" fleet annotate site berlin values.kedge.dev/city=Berlin
 	check "a Service gets values of the fleet" matches '^10\.0\.0\.(12[89]|1[3-9][0-9]|2[0-9]{2}) 300[4-8][0-9]$' \

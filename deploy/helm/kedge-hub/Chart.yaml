@@ -1,0 +1,7 @@
+# SPDX-License-Identifier: Apache-2.0
+apiVersion: v2
+name: kedge-hub
+description: A kedge hub with the fleet API server and API servers for twins
+type: application
+version: 0.6.0
+appVersion: 0.6.0
