@@ -94,6 +94,7 @@ part partial_twin tests/sync/hub/partial_twin.py build/kedge
 part bad_links tests/sync/partition/bad_links.py build/kedge
 part bad_links_etcd env HUB=etcd tests/sync/partition/bad_links.py build/kedge
 part manual tests/docs/pages/run.py --long
+part promises tests/docs/promises/servers.py build/kedge
 part machine_checks tests/cli/machine_checks.py
 part code_tour tests/docs/pages/first_day.py
 part bare_debian_12 tests/deploy/bare.sh bookworm

@@ -58,6 +58,7 @@ part database_rollback tests/cli/set_back.sh
 part light_writes tests/cli/light_writes.sh
 part lock_cleanup tests/cli/locks.sh
 part reference tests/docs/reference/run.py --check
+part promise_table tests/docs/promises/check.py
 part site_resource deploy/man/site_resource.py --check
 part systemd_service tests/cli/service.py
 part systemd_sandbox tests/cli/unit.py

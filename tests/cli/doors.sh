@@ -71,6 +71,7 @@ as_installed
 ok "a broken CA is named and stays" says "cannot use .*ca.crt" log
 start "$work/warned" --client-cert-auth --cert-file=x --key-file=x
 ok "http beside client-cert-auth is open, and the log says so" says 'client-cert-auth does not apply to http' log
+ok "a client without a certificate writes there" curl -sf -m 5 -o answer "http://127.0.0.1:$port/v3/kv/put" -d '{"key":"YQ=="}'
 stop
 
 # --- as whom --------------------------------------------------------------------------------------------

@@ -51,9 +51,9 @@ os.fork() or server.serve_forever()
 """
 
 
-def download(host: Host, version: str, architecture: str = "amd64") -> str:
+def download(host: Host, version: str, architecture: str = "amd64", sources: str = f"{FILES}/kedge.sources") -> str:
     """Returns apt's output if it fails."""
-    apt = (f"apt-get -o Dir::Etc::sourcelist={FILES}/kedge.sources -o Dir::Etc::sourceparts=- -o Dir::Cache=$PWD "
+    apt = (f"apt-get -o Dir::Etc::sourcelist={sources} -o Dir::Etc::sourceparts=- -o Dir::Cache=$PWD "
            f"-o Dir::State::lists=$PWD -o Dir::Etc::netrc={FILES}/auth.conf -o Acquire::http::Proxy::10.0.0.1=DIRECT "
            f"-o APT::Architecture={architecture}")
     status, output = host.attempt(f"cd $(mktemp -d); chmod 777 .; {apt} update && {apt} download kedge={version}")
@@ -110,6 +110,17 @@ def allow(host: Host) -> None:
     with host.unchanged("a repeated set-up"):
         for words in (ALLOW, "k3s --reset-options", "k3s --upgrade-key /srv/old.asc"):
             host.setup(words)
+
+
+def trust(host: Host) -> None:
+    host.fails(f"setpriv --reuid 65534 kedge setup {ALLOW}", "must run as root")
+    check("the signature does not expire", "Valid-Until" not in host.sh("cat /srv/edge/InRelease"))
+    host.sh(f"grep -v Signed-By {FILES}/kedge.sources >/srv/system.sources")
+    check("the system's keys do not accept the repository",
+          "not signed" in download(host, "0.6.1", sources="/srv/system.sources"))
+    host.sh("cd /srv; printf x | dd of=$(echo edge/*amd64.deb) bs=1 seek=0 conv=notrunc")
+    check("a changed package is refused", "Hash Sum mismatch" in download(host, "0.6.1"))
+    host.sh("cd /srv; cp amd.deb edge/*amd64.deb")
 
 
 def rotate(host: Host) -> None:
@@ -178,6 +189,7 @@ def main() -> None:
         refusals(first)
         image(first)
         allow(first)
+        trust(first)
         rotate(first)
         second_machine(first, second)
         withdraw(second)

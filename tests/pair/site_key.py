@@ -41,6 +41,7 @@ def syncs(member, hub, store=None):
     key = PREFIX + secrets.token_hex(4)
     member.put(key)
     eventually(f"a write of {member.directory.name} reaches the hub", lambda: values(store or hub, TWIN + key))
+    return key
 
 
 def has_new_key(member, hub, *former, store=None):
@@ -66,10 +67,11 @@ def create(site, hub=None, witness=False, policy="safe"):
     return hub, a, b
 
 
-def replace(member):
-    eventually("the peer can be replaced", lambda: not member.command("pair", "replace", "--dry-run").returncode)
+def replace(member, *flags):
+    words = "pair", "replace", *flags
+    eventually("the peer can be replaced", lambda: not member.command(*words, "--dry-run").returncode)
     starts = member.log.read_text().count("ready to serve")
-    token = member.ask("pair", "replace")["token"]
+    token = member.ask(*words)["token"]
     eventually("the member restarts", lambda: member.log.read_text().count("ready to serve") > starts)
     return token
 
@@ -108,9 +110,10 @@ def old_machine_first(site):
     a.kill()
     hub.start()
     promote(old)
-    syncs(old, hub)
+    key = syncs(old, hub)
     a.start()
     has_new_key(a, hub, old)
+    eventually("the former member's write reaches the shop", lambda: key in a.keys())
     reports(old, REFUSED)
     require("the hub accepts only the reports of the shop", can_report(a) and not can_report(old))
 
@@ -126,6 +129,43 @@ def restored_hub(site):
     hub.restore(backup)
     hub.start()
     has_new_key(a, hub, old)
+
+
+def joins_again(member, hub):
+    reports(member, REFUSED)
+    member.put(PREFIX + "while-refused")
+    before = member.keys()
+    member.must("join", "--replace", hub.ask("site", "replace", "shop", "--address", hub.sync_address)["token"])
+    restart(member, KEDGE)
+    syncs(member, hub)
+    require("the site keeps its data", before <= member.keys())
+
+
+def restored_identity(site):
+    hub, a, old = create(site)
+    a.stop()
+    backup = {path: content for path, content in a.image().items() if path.parent.name == "sync"}
+    a.start()
+    replace(a)
+    has_new_key(a, hub, old)
+    a.stop()
+    a.restore({path: content for path, content in a.image().items() if path.parent.name != "sync"} | backup)
+    a.start()
+    joins_again(a, hub)
+
+
+def old_machine_changes_key(site):
+    hub, a, old = create(site)
+    hub.stop()
+    replace(a)
+    a.stop()
+    hub.start()
+    promote(old)
+    replace(old, "--address", site.new_address())
+    has_new_key(old, hub, a)
+    a.start()
+    joins_again(a, hub)
+    reports(old, REFUSED)
 
 
 def failover(site):
@@ -270,8 +310,19 @@ def old_peer(site):
     has_new_key(a, hub, old)
 
 
+def old_replacement(site):
+    site.program = old_program()
+    hub, a, old = create(site)
+    replace(a)
+    for server in hub, a:
+        restart(server, KEDGE)
+    syncs(a, hub)
+    require("the old key stays valid unnoticed", listed_key(hub) == key_of(old) and OLD_KEY_VALID not in alerts(a))
+
+
 SHORT = ["old_machine_first", "restored_hub", "failover"]
-LONG = ["no_vote", "twice", "dissolved", "wrong_member_leaves", "hubs_on_etcd"]
+LONG = ["no_vote", "twice", "dissolved", "wrong_member_leaves", "hubs_on_etcd", "restored_identity",
+        "old_machine_changes_key"]
 
 if __name__ == "__main__":
     sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT))

@@ -102,6 +102,7 @@ enabling_authentication() {
 	ok "$setup: ... and the watch of a certificate that is no user" ends_with unknown 'permission denied'
 	ok "$setup: a watch whose client has a password misses nothing" soon grep -q protected prepared
 	ok "$setup: the last common name is the user" denied two user list
+	ok "$setup: root's token does not let a read-only client write" denied monitor --user root:secret-root put k v
 }
 
 removing_access() {
@@ -143,6 +144,19 @@ removing_access() {
 	ok "$setup: ... until its role is deleted" ends_with prepared 'permission denied'
 }
 
+changing_a_password() {
+	add_tenant eve
+	token=$(login eve)
+	open_json stolen watch "{\"create_request\":{\"key\":\"$(b64 eve/k)\"}}"
+	soon is_watching stolen eve/k before
+	ctl root user passwd eve --interactive=false <<<secret-other
+	http app /v3/kv/range -H "Authorization: $token" -d "{\"key\":\"$(b64 eve/k)\"}"
+	ok "$setup: a new password invalidates the token" says 'invalid auth token' out
+	ok "$setup: its watch outlasts the password" soon is_watching stolen eve/k later
+	ctl root user revoke-role eve eve
+	ok "$setup: it ends when the role is revoked" ends_with stolen 'permission denied'
+}
+
 audit_trail() {
 	local by_root='.user == "root" and .result == "done"'
 	token=$(login root)
@@ -175,6 +189,7 @@ scenarios() { # SETUP TRAIL LOG
 	read_only_clients
 	enabling_authentication
 	removing_access
+	changing_a_password
 	audit_trail
 	kill -9 "${clients[@]}" 2>/dev/null
 	rm ./*.trail

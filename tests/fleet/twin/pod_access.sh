@@ -78,6 +78,23 @@ test_boundary() {
 	check "a large request is refused" ends_with 1 '16 KiB' twin exec web -- echo "$(printf '%20000s' x)"
 }
 
+grant() { # USER RESOURCES
+	twin create clusterrole "$1" --verb get,create --resource "$2" && twin create clusterrolebinding "$1" --clusterrole "$1" --user "$1"
+}
+
+test_roles() {
+	local words
+	{ grant nobody pods && grant reader pods,pods/log && grant prober nodes/proxy; } >/dev/null
+	check "pods/log allows logs" eventually twin --as reader logs web
+	check "logs need that permission" ends_with 1 'resource "pods/log"' twin --as nobody logs web
+	for words in "exec web -- true" "attach web" "port-forward web :80"; do
+		# shellcheck disable=SC2086 # several words
+		check "$words needs its own permission" ends_with 1 'resource "pods/' twin --as reader $words
+	done
+	check "nodes/proxy reaches a Pod without them" eventually ends_with 0 first \
+		twin --as prober get --raw /api/v1/nodes/till/proxy/containerLogs/shop/web/web
+}
+
 attach_shows_a_line() { log_line attached && grep attached "$work/attach/log"; }
 
 test_protocol() { # NAME
@@ -135,6 +152,7 @@ HTTPS_PROXY=http://127.0.0.1:3128 NO_PROXY=127.0.0.1 cloud_start berlin --contro
 	--emulated-version "1.$minor" --kube-apiserver-arg "kubelet-certificate-authority=$work/berlin/pki/ca.crt"
 test_levels
 test_boundary
+test_roles
 for protocol in "${protocols[@]}"; do test_protocol "$protocol"; done
 test_broken_link
 kedge_stop "$work/berlin.cloud"

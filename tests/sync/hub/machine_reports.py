@@ -136,6 +136,7 @@ def identities(site):
     require("the certificate names the site", causes(hub) == {"first": ["down"]})
     token = hub.ask("site", "replace", "shop", "--address", hub.sync_address)["token"]
     shop.expect("revoked")
+    eventually("the refused report is audited", lambda: '"verb":"report"' in hub.log.read_text())
     require("a replaced machine is shown, but raises no alarm", causes(hub, current=False) and verdict(hub) == 0)
     shop.member.must("join", "--replace", token)
     shop.expect("sent", finding("down"))

@@ -108,6 +108,21 @@ static void test_malformed_reports_are_refused(void **state)
 	assert_null(decode("{\"machine-id\":\"a\",\"findings\":[1]}"));
 }
 
+static void test_an_oversized_report_is_refused(void **state)
+{
+	static char text[2 * MACHINE_REPORT_BYTES_MAX];
+	json_t *entry;
+
+	(void)state;
+	snprintf(text, sizeof(text), "%-*s", (int)sizeof(text) - 1,
+		 "{\"machine-id\":\"a\",\"findings\":[]}");
+	assert_null(decode(text));
+	text[MACHINE_REPORT_BYTES_MAX] = '\0';
+	entry = decode(text);
+	assert_non_null(entry);
+	json_decref(entry);
+}
+
 static void test_the_hub_cleans_what_a_site_sends(void **state)
 {
 	json_t *entry = decode("{\"machine-id\":\"a\",\"machine\":\"a\\nb\",\"received-ms\":1,"
@@ -150,6 +165,7 @@ int main(void)
 		cmocka_unit_test(test_a_clone_does_not_keep_hiding_its_original),
 		cmocka_unit_test(test_members_with_one_id_are_two_machines),
 		cmocka_unit_test(test_malformed_reports_are_refused),
+		cmocka_unit_test(test_an_oversized_report_is_refused),
 		cmocka_unit_test(test_the_hub_cleans_what_a_site_sends),
 		cmocka_unit_test(test_figures_are_no_change_but_words_are),
 	};

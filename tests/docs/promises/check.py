@@ -1,0 +1,67 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""check.py : table.txt accounts for all of the security model, and its quotations and tests exist. It runs no test."""
+import functools
+import os
+import pathlib
+import re
+import sys
+
+TESTS = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(TESTS / "lib"))
+from checks import check, finish  # noqa: E402
+
+PAGE, TABLE = TESTS.parent / "docs/concepts/security.md", TESTS / "docs/promises/table.txt"
+FUNCTION = re.compile(r"^(?:def |static void |(?=\w+\(\) [{(]))(\w+)\(.*\n(?:[\t {].*\n|\n)*", re.M)
+
+
+def passages():
+    """The paragraphs, list items and table rows of the page, without markup."""
+    text = re.sub(r"^#.*|^\|.*\n\|---.*", "", PAGE.read_text(), flags=re.M)
+    text = re.sub(r"\]\([^)]*\)|[\[`*]", "", text)
+    return [" ".join(part.split()) for part in re.split(r"\n(?=\n|- |\d+\. |\|)", text) if part.strip()]
+
+
+@functools.cache
+def without_comments(path):
+    return re.sub(r"^[\t ]*(#|//).*\n", "", path.read_text(), flags=re.M) if path.is_file() else ""
+
+
+@functools.cache
+def script_lines():
+    paths = [*TESTS.rglob("*.sh"), *TESTS.glob("*.mk")]
+    return [line for path in paths for line in without_comments(path).splitlines()]
+
+
+def check_test(name, case):
+    path = TESTS / name
+    code = without_comments(path)
+    check(f"tests/{name} has the case: {case}", case and case in code)
+    callers = script_lines() if path.suffix == ".sh" else []
+    if os.access(path, os.X_OK):
+        callers = [line for line in script_lines() if name in line]
+        check(f"a suite runs tests/{name}", callers)
+    for function in FUNCTION.finditer(code):
+        if case in function[0]:
+            own_lines = set(function[0].splitlines())
+            others = [line for line in code.splitlines() + callers if function[1] in line and line not in own_lines]
+            check(f"{function[1]} of tests/{name} is called", re.search(rf"\b{function[1]}\b", "\n".join(others)))
+
+
+def main():
+    page, quoted = passages(), set()
+    for entry in re.split(r"\n+(?=\S)", without_comments(TABLE).strip()):
+        quotation, *tests = map(str.strip, entry.splitlines())
+        found = [passage for passage in page if quotation in passage]
+        check(f"one passage of {PAGE.name} says: {quotation}", len(found) == 1, f"{len(found)} do")
+        check(f"a test or a reason follows: {quotation}", tests)
+        quoted.update(found)
+        for name, _, case in (test.partition(": ") for test in tests):
+            if name != "no promise":
+                check_test(name, case)
+    for passage in page:
+        check(f"{TABLE.relative_to(TESTS.parent)} accounts for: {passage}", passage in quoted)
+    finish()
+
+
+main()
