@@ -86,17 +86,21 @@ static bool share_namespace(const struct live_object *a, const struct live_objec
 /* --- hooks ------------------------------------------------------------------------------------ */
 
 /* The newest record that has the hook and is not newer than it.  If that may be an unreadable one,
- * the hook's key serves as its ID, so that a delete hook is still recognized. */
+ * the hook's key serves as its ID, so that a delete hook is still recognized.  A record of the
+ * hook's own Placement comes first, because any team can write a record that names the hook. */
 static const struct live_object *find_creator(const struct helm_records *records,
 					      const struct live_object *hook, const char **ret_id)
 {
-	const struct live_object *unreadable = NULL;
+	const struct live_object *unreadable = NULL, *creator = NULL;
 
 	for (size_t i = 0; i < records->count; i++) {
 		const struct live_object *record = records->list[i];
 		const json_t *summary;
 		const char *id;
+		bool is_own = slice_is(object_key_namespace(record->key), hook->member.placement);
 
+		if (creator && !is_own)
+			continue;
 		/* The date may have been set back, and an import assigns new revisions. */
 		if (record->member.helm.created_s > hook->member.helm.created_s &&
 		    record->member.create_revision >= hook->member.create_revision)
@@ -108,11 +112,15 @@ static const struct live_object *find_creator(const struct helm_records *records
 		if (!id)
 			continue;
 		*ret_id = id;
-		return unreadable && !strcmp(unreadable->member.helm.release,
-					     record->member.helm.release)
-			       ? unreadable
-			       : record;
+		creator = unreadable && !strcmp(unreadable->member.helm.release,
+						record->member.helm.release)
+				  ? unreadable
+				  : record;
+		if (is_own)
+			break;
 	}
+	if (creator)
+		return creator;
 	if (unreadable)
 		*ret_id = (const char *)WORKSPACE_JOIN(records->work, hook->key).data;
 	return unreadable;
