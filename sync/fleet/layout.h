@@ -14,6 +14,7 @@
 #define FLEET_INSTALLED FLEET_KEYS "installed/" /* PLACEMENT/SITE */
 #define FLEET_VALUES FLEET_KEYS "values/" /* PLACEMENT/SITE */
 #define FLEET_RULES FLEET_KEYS "rules" /* the rule file of `kedge fleet serve` */
+#define FLEET_ROLES FLEET_KEYS "roles" /* "on" or "off" */
 #define FLEET_VERSION FLEET_KEYS "version" /* that the fleet apiserver runs as, such as "1.37" */
 #define FLEET_TWINS "/sites/"			/* SITE/registry/OBJECT-KEY */
 
@@ -23,6 +24,8 @@
 #define RECEIPT_KEYS "replicasets/" RECEIPT_NAMESPACE "/"
 
 #define PLACEMENT_LABEL "kedge.dev/placement"
+#define BUILT_IN_LABEL "kedge.dev/built-in" /* on the roles and the policy of the fleet */
+#define SITE_ACCESS_ANNOTATION "kedge.dev/site-access" /* on a binding; the value is "true" */
 #define PLACEMENT_STATE_LABEL "placement.kedge.dev/" /* on a Site; the Placement's name follows */
 #define UNENCRYPTED_ANNOTATION "kedge.dev/unencrypted-secrets" /* on a Site; the value is "allow" */
 

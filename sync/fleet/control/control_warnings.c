@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* control_warnings.c - names the objects of the fleet apiserver that no site gets. */
+/* control_warnings.c - names the objects of the fleet apiserver that no site gets, and the
+ * delivered bindings that name people. */
 #include "sync/fleet/control/control.h"
 
 #define WARNING_KEYS_MAX 8 /* for each cause; fewer if the message would be too long */
@@ -7,6 +8,10 @@
 static const struct {
 	const char *cause, *remedy;
 } texts[OMISSIONS] = {
+	[OMISSION_NONE] = {"Users or groups get rights at the sites through",
+			   ". Label such a binding " PLACEMENT_LABEL
+			   "=none, or confirm it with the annotation " SITE_ACCESS_ANNOTATION
+			   "=true"},
 	[OMISSION_NOT_ADOPTED] = {"Set spec.adoptReleases to true to deliver", ""},
 	[OMISSION_API_SERVICE] =
 		{"An APIService needs a service and a group that is not built in, which excludes",
@@ -41,7 +46,7 @@ static struct bytes describe(struct workspace *work, const struct omitted_object
 {
 	struct bytes text = BYTES_LITERAL("");
 
-	for (int cause = OMISSION_NONE + 1; cause < OMISSIONS; cause++) {
+	for (int cause = OMISSION_NONE; cause < OMISSIONS; cause++) {
 		size_t count = omitted[cause].count;
 
 		if (!count)
@@ -73,6 +78,9 @@ void control_find_warning(const struct fleet_controller *controller,
 		if (warning->omission == OMISSION_UNPLACED ||
 		    (warning->omission && !strcmp(warning->placement, placement->name)))
 			add_key(&omitted[warning->omission], object->key);
+		if (object->member.binds_people &&
+		    !strcmp(object->member.placement, placement->name))
+			add_key(&omitted[OMISSION_NONE], object->key);
 	}
 	workspace_init(&work);
 	do

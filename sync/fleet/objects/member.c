@@ -159,6 +159,33 @@ static bool has_custom_finalizer(const struct stored_object *object)
 	return false;
 }
 
+static bool is_person(const json_t *subject)
+{
+	struct bytes name = bytes_of_string(object_json_text(subject, "name"));
+
+	return !object_json_is(subject, "kind", "ServiceAccount") &&
+	       (!key_starts_with(name, "system:") || slice_is(name, "system:authenticated"));
+}
+
+static bool binds_people(struct workspace *work, struct bytes key,
+			 const struct stored_object *object)
+{
+	const json_t *subjects;
+	bool has_person = false;
+	json_t *binding;
+
+	if ((!key_starts_with(key, "rolebindings/") &&
+	     !key_starts_with(key, "clusterrolebindings/")) ||
+	    slice_is(stored_entry(work, object, "annotations", SITE_ACCESS_ANNOTATION), "true"))
+		return false;
+	binding = stored_json(object->value);
+	subjects = json_object_get(binding, "subjects");
+	for (size_t i = 0; i < json_array_size(subjects); i++)
+		has_person |= is_person(json_array_get(subjects, i));
+	json_decref(binding);
+	return has_person;
+}
+
 static bool is_in_excluded_namespace(struct workspace *work, const struct rules *rules,
 				     struct bytes key)
 {
@@ -184,7 +211,8 @@ void revision_classify(struct workspace *work, const struct rules *rules, struct
 		.is_orphaning = stored_is_terminating(&object) && has_finalizer(&object, "orphan"),
 		.has_custom_finalizer = has_custom_finalizer(&object),
 	};
-	if (is_never_delivered(key, &object))
+	if (is_never_delivered(key, &object) ||
+	    stored_entry(work, &object, "labels", BUILT_IN_LABEL).size)
 		return;
 	helm_object_read(work, key, &object, &ret_member->helm);
 	if (ret_member->helm.role == HELM_RECORD)
@@ -207,6 +235,7 @@ void revision_classify(struct workspace *work, const struct rules *rules, struct
 		 "%s", (const char *)WORKSPACE_JOIN(work, find_placement(work, key, &object)).data);
 	if (!is_member)
 		return;
+	ret_member->binds_people = binds_people(work, key, &object);
 	ret_member->hash = member_hash(work, key, &object);
 	ret_member->refusal =
 		is_sent ? find_refusal(work, key, &object)

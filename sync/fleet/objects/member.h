@@ -35,7 +35,8 @@ struct fleet_member {
 	/* For adoption and warnings. */
 	bool is_candidate; /* a user has created it, and has not labeled it none */
 	bool has_label;
-	bool is_of_flux; /* it is part of an installation of Flux, which may be for the fleet */
+	bool binds_people; /* a binding of users or groups, without SITE_ACCESS_ANNOTATION */
+	bool is_of_flux;   /* it is part of an installation of Flux, which may be for the fleet */
 	bool is_unmarked_api_service;  /* it may be delivered, but lacks the annotation for that */
 	enum member_omission omission; /* that applies in any Placement */
 	struct helm_object helm;

@@ -236,6 +236,53 @@ static void hooks_are_matched_with_the_record(void **state)
 	assert_label(JOB, "");
 }
 
+static void the_record_of_another_team_does_not_withdraw_a_hook(void **state)
+{
+	(void)state;
+	put_record("shop", 1, "pending-install", HOOKS);
+	put_record("team", 2, "uninstalled",
+		   "'hooks':[{'kind':'Job','name':'migrate','path':'other.yaml',"
+		   "'manifest':'metadata: {namespace: shop}'}]");
+	put_plain(JOB, "Job", HOOK("pre-install"));
+	hub_run(1);
+	assert_label(JOB, "");
+	assert_hook(JOB, "install app app/my_hooks.yaml#1");
+}
+
+static void a_binding_of_people_is_delivered_with_a_warning(void **state)
+{
+	const char *people = "'subjects':[{'kind':'Group','name':'oidc:shop'}]";
+
+	(void)state;
+	put_placement("team", "");
+	put("rolebindings/shop/programs", "RoleBinding", "",
+	    "'subjects':[{'kind':'ServiceAccount','name':'a'},{'kind':'Group','name':'system:nodes'"
+	    "}]");
+	put("rolebindings/shop/hub", "RoleBinding", LABEL("none"), people);
+	put("rolebindings/shop/meant", "RoleBinding",
+	    "'annotations':{'kedge.dev/site-access':'true'},", people);
+	hub_run(10);
+	assert_string_equal(warning_of("shop"), "");
+	put("rolebindings/shop/people", "RoleBinding", "", people);
+	put("clusterrolebindings/all", "ClusterRoleBinding", OF_SHOP,
+	    "'subjects':[{'kind':'Group','name':'system:authenticated'}]");
+	hub_run(10);
+	assert_contains(warning_of("shop"), "clusterrolebindings/all, rolebindings/shop/people.");
+	assert_string_equal(warning_of("team"), "");
+	assert_true(hub_get(BERLIN "rolebindings/shop/people").size);
+}
+
+static void a_role_of_kedge_is_not_delivered_even_with_a_label(void **state)
+{
+	(void)state;
+	put_plain("clusterroles/kedge:viewer", "ClusterRole",
+		  "'labels':{'kedge.dev/built-in':'true','kedge.dev/placement':'shop'},");
+	put_plain("clusterroles/kedge:other", "ClusterRole", LABEL("shop"));
+	hub_run(10);
+	assert_true(hub_get(BERLIN "clusterroles/kedge:other").size);
+	assert_false(hub_get(BERLIN "clusterroles/kedge:viewer").size);
+}
+
 static void a_hook_that_only_the_scan_finds_is_in_the_same_revision(void **state)
 {
 	const struct rollout before = shop_rollout();
@@ -415,6 +462,9 @@ int main(void)
 		WITH_HUB(a_later_placement_gets_the_definitions_of_its_chart),
 		WITH_HUB(the_definition_of_a_subchart_needs_an_unambiguous_install),
 		WITH_HUB(hooks_are_matched_with_the_record),
+		WITH_HUB(the_record_of_another_team_does_not_withdraw_a_hook),
+		WITH_HUB(a_binding_of_people_is_delivered_with_a_warning),
+		WITH_HUB(a_role_of_kedge_is_not_delivered_even_with_a_label),
 		WITH_HUB(a_hook_that_only_the_scan_finds_is_in_the_same_revision),
 		WITH_HUB(a_hook_is_not_abandoned_because_the_watch_lags),
 		WITH_HUB(a_refused_write_is_repeated),
