@@ -64,7 +64,7 @@ $(OUT)/sync/fleet/records/placement_definition.o: $(GEN)/sync/fleet/records/plac
 
 # The files that `kedge setup` installs.  The directory is a prerequisite, because a unit may have been removed.
 EMBEDDED := $(sort $(wildcard $(addprefix deploy/systemd/kedge*.,service socket timer path target sysusers tmpfiles)))
-EMBEDDED += deploy/kedge.yaml deploy/pod-access.yaml
+EMBEDDED += deploy/kedge.yaml deploy/pod-access.yaml deploy/fleet-roles.yaml
 EMBEDDED_INC := $(GEN)/shim/app/config/embedded_files.inc
 $(EMBEDDED_INC): deploy/embed.sh deploy/systemd $(EMBEDDED) | have-dependencies
 	@mkdir -p $(@D)

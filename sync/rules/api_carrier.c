@@ -15,14 +15,15 @@ static bool has_word(const char *words, struct bytes word)
 	return false;
 }
 
-static bool is_reserved(struct bytes group)
+bool api_carrier_reserves_group(struct bytes group)
 {
 	for (size_t i = 0; i < rules_kind_count; i++)
 		if (has_word(rules_kinds[i].groups, group))
 			return true;
 	/* The table lacks the groups that store nothing. */
 	return !group.size ||
-	       has_word("authentication.k8s.io authorization.k8s.io kedge.dev", group);
+	       has_word("authentication.k8s.io authorization.k8s.io kedge.dev commands.kedge.dev",
+			group);
 }
 
 bool api_carrier_accepts(struct bytes name, const json_t *object)
@@ -36,7 +37,7 @@ bool api_carrier_accepts(struct bytes name, const json_t *object)
 			bytes_of_string(api_version)) &&
 	       !strcmp(kind, "APIService") && slice_is(name, own_name) &&
 	       slice_is(slice_cut(&name, '.'), version) && slice_is(name, group) &&
-	       !is_reserved(name);
+	       !api_carrier_reserves_group(name);
 }
 
 json_t *api_carrier_content(struct bytes value)

@@ -19,6 +19,8 @@
 #define API_CARRIER_KEYS API_CARRIER_RESOURCE "/"
 #define API_CARRIER_ANNOTATION "kedge.dev/delivered" /* The value is "true". */
 
+/* Whether the API group belongs to Kubernetes or to kedge. */
+bool api_carrier_reserves_group(struct bytes group);
 /* Whether the object is an APIService of this name that points to a Service, and whose group
  * belongs neither to Kubernetes nor to kedge.  The object may be NULL. */
 bool api_carrier_accepts(struct bytes name, const json_t *object);

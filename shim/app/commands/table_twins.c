@@ -124,30 +124,35 @@ const struct command twin_commands[] = {
 			   "can label and annotate. The kubeconfig is admin.conf in --dir.",
 		.examples = "kedge fleet serve --dir ./fleet --address fleet.example.com:6443 \\\n"
 			    "    --service-cluster-ip-range 10.96.0.128/25",
-		.flags = FLAGS(FLAG("--dir", "DIR",
-				    "The directory for the certificates and the kubeconfig.",
-				    .kind = FLAG_PATH, .is_required = true),
-			       FLAG("--address", "HOST:PORT", "Where clients reach the API server.",
-				    .is_required = true),
-			       FLAG("--service-cluster-ip-range", "CIDR",
-				    "The cluster IPs of delivered Services. Use the second 128 "
-				    "addresses of the sites' range: 10.96.0.128/25 for kubeadm and "
-				    "k0s, or 10.43.0.128/25 for k3s.",
-				    .is_required = true),
-			       FLAG("--emulated-version", "1.N",
-				    "The Kubernetes version to run as. Default: that of the oldest "
-				    "node of any site when the command starts."),
-			       FLAG("--sync-rules", "FILE",
-				    "The hub's rule file, if it has one. The rules decide what is "
-				    "delivered, and whether a local change wins.",
-				    .kind = FLAG_PATH),
-			       FLAG("--quiet-period", "DURATION",
-				    "How long the objects of a Placement must be unchanged before "
-				    "they become a revision. Default: 10s.",
-				    .kind = FLAG_DURATION),
-			       FLAG("--listen-metrics-urls", "URLS",
-				    "Serve the /metrics of rollouts on these http URLs."),
-			       APISERVER_FLAGS(FLEET_NODE_PORTS)),
+		.flags = FLAGS(
+			FLAG("--dir", "DIR",
+			     "The directory for the certificates and the kubeconfig.",
+			     .kind = FLAG_PATH, .is_required = true),
+			FLAG("--address", "HOST:PORT", "Where clients reach the API server.",
+			     .is_required = true),
+			FLAG("--service-cluster-ip-range", "CIDR",
+			     "The cluster IPs of delivered Services. Use the second 128 "
+			     "addresses of the sites' range: 10.96.0.128/25 for kubeadm and "
+			     "k0s, or 10.43.0.128/25 for k3s.",
+			     .is_required = true),
+			FLAG("--emulated-version", "1.N",
+			     "The Kubernetes version to run as. Default: that of the oldest "
+			     "node of any site when the command starts."),
+			FLAG("--sync-rules", "FILE",
+			     "The hub's rule file, if it has one. The rules decide what is "
+			     "delivered, and whether a local change wins.",
+			     .kind = FLAG_PATH),
+			FLAG("--roles", "on|off",
+			     "Provide the roles view, edit, admin, kedge:viewer, kedge:deployer "
+			     "and kedge:approver, and their admission policy. The hub stores this "
+			     "setting. Default: on for a new fleet, and otherwise unchanged."),
+			FLAG("--quiet-period", "DURATION",
+			     "How long the objects of a Placement must be unchanged before "
+			     "they become a revision. Default: 10s.",
+			     .kind = FLAG_DURATION),
+			FLAG("--listen-metrics-urls", "URLS",
+			     "Serve the /metrics of rollouts on these http URLs."),
+			APISERVER_FLAGS(FLEET_NODE_PORTS)),
 		.traits = CONNECTS_TO_HUB,
 		.run = fleet_serve_run,
 	},

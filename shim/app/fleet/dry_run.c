@@ -71,8 +71,10 @@ static int post(const struct apiserver *server, struct bytes key, const json_t *
 				  resource_of(&work, key));
 	body = stored_json_print(&work, object);
 	if (!work.failed)
-		status = apiserver_request(&server->port, &server->files, (const char *)target.data,
-					   body, &response);
+		status = apiserver_request(
+			&server->port, &server->files,
+			&(struct apiserver_call){"POST", (const char *)target.data, body},
+			&response);
 	json_decref(*answer);
 	*answer = status ? stored_json_parse(https_response_body(&response)) : NULL;
 	buffer_fini(&response);

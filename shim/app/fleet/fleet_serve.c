@@ -4,6 +4,7 @@
 #include "shim/app/cli/verb.h"
 #include "shim/app/client/site_states.h"
 #include "shim/app/fleet/controller_thread.h"
+#include "shim/app/fleet/fleet_roles.h"
 #include "shim/app/fleet/rollout_metrics.h"
 #include "shim/app/fleet/site_objects.h"
 #include "shim/app/twin/apiserver.h"
@@ -30,6 +31,7 @@ struct fleet_service {
 	struct apiserver server;
 	struct controller_thread *controller;
 	struct rollout_metrics *metrics;
+	struct fleet_roles roles;
 	json_t *checksums; /* for site_objects_update() */
 	char problem[STORE_PROBLEM_BYTES];
 };
@@ -155,7 +157,9 @@ static int serve(struct fleet_service *fleet)
 	if (status)
 		return status;
 	controller_thread_use_apiserver(fleet->controller, &fleet->server);
+	fleet_roles_update(&fleet->roles, &fleet->server);
 	while (apiserver_keep_running(&fleet->server, pause_ms, &status)) {
+		fleet_roles_update(&fleet->roles, &fleet->server);
 		pause_ms = update_sites(fleet, &is_failing);
 		rollout_metrics_update(fleet->metrics, fleet->server.hub.etcd,
 				       controller_thread_success_s(fleet->controller));
@@ -185,6 +189,8 @@ int fleet_serve_run(const struct invocation *call)
 	status = apiserver_open(&fleet.server, call, true);
 	if (!status)
 		status = choose_version(&fleet, given_minor);
+	if (!status)
+		status = fleet_roles_decide(&fleet.server);
 	if (!status)
 		status = install_definitions(&fleet);
 	if (!status)

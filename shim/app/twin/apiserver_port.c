@@ -117,5 +117,7 @@ void apiserver_port_close(struct apiserver_port *port)
 bool apiserver_port_answers(const struct apiserver_port *port, const struct apiserver_files *files,
 			    const char *target)
 {
-	return apiserver_request(port, files, target, BYTES_LITERAL(""), &BUFFER_INIT(0)) == 200;
+	const struct apiserver_call call = {.method = "GET", .target = target};
+
+	return apiserver_request(port, files, &call, &BUFFER_INIT(0)) == 200;
 }

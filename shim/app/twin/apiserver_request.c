@@ -7,7 +7,7 @@
 #define ANSWER_WAIT_MS 3000
 
 int apiserver_request(const struct apiserver_port *port, const struct apiserver_files *files,
-		      const char *target, struct bytes json, struct buffer *response)
+		      const struct apiserver_call *call, struct buffer *response)
 {
 	char ca[APISERVER_PATH_BYTES], cert[APISERVER_PATH_BYTES], key[APISERVER_PATH_BYTES];
 	char address[HOST_PORT_BYTES];
@@ -17,10 +17,11 @@ int apiserver_request(const struct apiserver_port *port, const struct apiserver_
 		.cert_file = apiserver_files_path(files, APISERVER_ADMIN ".crt", cert),
 		.key_file = apiserver_files_path(files, APISERVER_ADMIN ".key", key),
 		.wait_ms = ANSWER_WAIT_MS,
+		.method = call->method,
 	};
 	const char *why;
 
 	/* On Linux, a connection to the wildcard address goes to the loopback interface. */
 	host_port_join(port->bind_address, port->number, address, sizeof(address));
-	return https_request(&client, target, json, response, &why);
+	return https_request(&client, call->target, call->body, response, &why);
 }

@@ -8,9 +8,14 @@
 #include "shim/app/twin/apiserver_port.h"
 #include "shim/net/https_request.h"
 
-/* Sends a POST request with `json`, or a GET request if that is empty.  Returns the HTTP status, or
- * 0 if there is no response.  `response` gets the headers and the body, as far as they fit. */
+struct apiserver_call {
+	const char *method; /* PATCH is a server-side apply */
+	const char *target;
+	struct bytes body;
+};
+
+/* Returns the HTTP status, or 0 if there is no response.  `response` gets the headers and the body, as far as they fit. */
 int apiserver_request(const struct apiserver_port *port, const struct apiserver_files *files,
-		      const char *target, struct bytes json, struct buffer *response);
+		      const struct apiserver_call *call, struct buffer *response);
 
 #endif
