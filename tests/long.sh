@@ -73,6 +73,7 @@ part fleet_health tests/fleet/health.sh
 part fleet_differences tests/fleet/differences.sh
 part fleet_hub_restore tests/fleet/hub_restore.sh
 part fleet_hub_upgrade tests/fleet/hub_upgrade.sh
+part fleet_roles tests/fleet/roles/run.sh
 part fleet_clients tests/fleet/clients.sh
 part fleet_charts tests/fleet/charts.sh
 part fleet_charts_late tests/fleet/charts.sh --late
