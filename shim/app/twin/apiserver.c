@@ -89,24 +89,6 @@ static void add_security(struct apiserver_words *words, const struct apiserver *
 	add(words, "--service-account-signing-key-file=%s/" APISERVER_SIGNER ".key", dir);
 }
 
-static bool has_extra_flag(const struct invocation *call, const char *flag)
-{
-	const char *extra[APISERVER_ARGS_MAX];
-	size_t count = invocation_list(call, "--kube-apiserver-arg", extra, APISERVER_ARGS_MAX);
-
-	for (size_t i = 0; i < count; i++) {
-		const char *name = extra[i] + strspn(extra[i], "-");
-		size_t at = 0;
-
-		/* Kubernetes also accepts underscores in the name of a flag. */
-		while (flag[at] && flag[at] == (name[at] == '_' ? '-' : name[at]))
-			at++;
-		if (!flag[at] && (!name[at] || name[at] == '='))
-			return true;
-	}
-	return false;
-}
-
 /* Kubernetes uses one route, "controlplane", for webhooks with a URL and for these flags. */
 static bool may_block_urls(const struct invocation *call)
 {
@@ -117,7 +99,7 @@ static bool may_block_urls(const struct invocation *call)
 	};
 
 	for (size_t i = 0; i < sizeof(flags) / sizeof(*flags); i++) {
-		if (!has_extra_flag(call, flags[i]))
+		if (!apiserver_has_arg(call, flags[i]))
 			continue;
 		plain_line(stderr,
 			   "kedge: warning: with --%s, the API server can also connect to the URLs"
@@ -196,31 +178,6 @@ static void add_kubelet_client(struct apiserver_words *words, const char *dir)
 	add(words, "--kubelet-client-certificate=%s/" APISERVER_EGRESS_CLIENT ".crt", dir);
 	add(words, "--kubelet-client-key=%s/" APISERVER_EGRESS_CLIENT ".key", dir);
 	add(words, "--kubelet-certificate-authority=");
-}
-
-/* kedge must know the values of these flags. */
-static int check_extra_flags(const struct invocation *call)
-{
-	static const char *const own[][2] = {
-		{"etcd-prefix", NULL},
-		{"etcd-servers", "--endpoints"},
-		{"secure-port", "--address"},
-		{"bind-address", "--bind-address"},
-		{"emulated-version", "--emulated-version"},
-		{"service-cluster-ip-range", "--service-cluster-ip-range"},
-		{"encryption-provider-config", "--encryption-provider-config"},
-	};
-
-	if (has_extra_flag(call, "storage-compression-config"))
-		return verb_usage_error(call,
-					"--kube-apiserver-arg cannot turn on storage compression,"
-					" because kedge cannot read compressed objects.");
-	for (size_t k = 0; k < sizeof(own) / sizeof(*own); k++)
-		if (has_extra_flag(call, own[k][0]))
-			return verb_usage_error(call, "--kube-apiserver-arg cannot set %s.%s%s%s",
-						own[k][0], own[k][1] ? " Use kedge's flag " : "",
-						own[k][1] ? own[k][1] : "", own[k][1] ? "." : "");
-	return EXIT_OK;
 }
 
 /* --- the process ------------------------------------------------------------------------------ */
@@ -320,7 +277,7 @@ int apiserver_start(struct apiserver *server, const struct apiserver_settings *s
 					   &settings->service_range, problem))
 		status = verb_cannot(problem, "store the range of cluster IPs");
 	if (!status && settings->egress.serve &&
-	    !has_extra_flag(server->call, "egress-selector-config-file"))
+	    !apiserver_has_arg(server->call, "egress-selector-config-file"))
 		status = egress_socket_start(&settings->egress, &server->files, &server->egress);
 	if (!status)
 		status = launch(server, settings);
@@ -364,7 +321,7 @@ void apiserver_stop(struct apiserver *server)
 int apiserver_open(struct apiserver *server, const struct invocation *call, bool is_service)
 {
 	const char *encryption = invocation_text(call, "--encryption-provider-config");
-	int status = check_extra_flags(call);
+	int status = apiserver_check_args(call);
 
 	*server = (struct apiserver){.call = call, .is_service = is_service};
 	log_configure(is_service ? LOG_INFO : LOG_WARN, true);

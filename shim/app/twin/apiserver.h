@@ -12,13 +12,12 @@
 
 #include "shim/app/client/hub_client.h"
 #include "shim/app/runtime/systemd.h"
+#include "shim/app/twin/apiserver_args.h"
 #include "shim/app/twin/apiserver_port.h"
 #include "shim/app/twin/child.h"
 #include "shim/app/twin/egress_socket.h"
 #include "shim/app/twin/kube_version.h"
 #include "shim/app/twin/service_range.h"
-
-#define APISERVER_ARGS_MAX 32 /* repetitions of --kube-apiserver-arg */
 
 struct apiserver_settings {
 	const char *name;     /* of the context in the kubeconfig */

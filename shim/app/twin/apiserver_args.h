@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* apiserver_args.h - examines the flags that the user passes on to kube-apiserver.
+ *
+ * Threads: any. */
+#ifndef SHIM_APP_TWIN_APISERVER_ARGS_H
+#define SHIM_APP_TWIN_APISERVER_ARGS_H
+
+#include "shim/app/cli/invocation.h"
+
+#define APISERVER_ARGS_MAX 32 /* repetitions of --kube-apiserver-arg */
+
+/* Whether --kube-apiserver-arg sets the flag. */
+bool apiserver_has_arg(const struct invocation *call, const char *flag);
+/* Returns an exit status; errors go to stderr. */
+int apiserver_check_args(const struct invocation *call);
+
+#endif
