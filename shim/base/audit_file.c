@@ -152,6 +152,7 @@ enum err audit_file_open(const struct audit_file_config *config, char problem[AU
 	file->path = is_stdout ? NULL : strdup(config->path);
 	file->lines.thread_name = "kedge-audit";
 	file->lines.gap = "audit log entries were dropped because they could not be written";
+	file->lines.is_audit = true;
 	file->lines.write = write_line;
 	file->lines.context = file;
 	if (is_stdout || file->path)

@@ -13,13 +13,15 @@
 /* Whatever the log level: what is missing was asked for. */
 static void tell_lost(struct line_writer *writer, uint64_t *lost)
 {
+	const struct log_field fields[] = {LOG_INT("lines", (int64_t)*lost), {0}};
 	char line[LOG_LINE_BYTES_MAX];
 	size_t size;
 
 	if (!*lost)
 		return;
-	size = log_format(line, LOG_WARN, __FILE__, __LINE__, writer->gap,
-			  (const struct log_field[]){LOG_INT("lines", (int64_t)*lost), {0}});
+	size = writer->is_audit
+		       ? log_format_json(line, LOG_WARN, "audit", writer->gap, fields)
+		       : log_format(line, LOG_WARN, __FILE__, __LINE__, writer->gap, fields);
 	if (writer->write(writer->context, line, size))
 		*lost = 0;
 }

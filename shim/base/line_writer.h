@@ -28,6 +28,7 @@ struct line_half {
 struct line_writer {
 	const char *thread_name;
 	const char *gap; /* what the line says that stands where others are missing */
+	bool is_audit;	 /* That line is JSON, whatever the form of the log. */
 	/* On the writer's thread, for as long as it takes; false: the line is lost. */
 	bool (*write)(void *context, const char *line, size_t size);
 	void *context;
