@@ -68,7 +68,15 @@ static const char *pack(const char **words, struct buffer *archive)
 
 static const char *pack_with_settings(const char *sync_dir, struct buffer *archive)
 {
-	const char *start[] = {"tar", "--ignore-failed-read", "-C/", "-cf-", "--", sync_dir + 1};
+	/* The audit logs would exceed the limit, and a restore must not overwrite them. */
+	const char *start[] = {"tar",
+			       "--ignore-failed-read",
+			       "--exclude=var/lib/kedge/fleet/audit.log*",
+			       "--exclude=var/lib/kedge/twins/*/audit.log*",
+			       "-C/",
+			       "-cf-",
+			       "--",
+			       sync_dir + 1};
 	size_t count = sizeof(start) / sizeof(*start);
 	const char **words, *cause = "out of memory";
 	glob_t found = {0};

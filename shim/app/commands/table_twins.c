@@ -19,7 +19,25 @@
 #define NODE_PORTS_HELP "The node ports that this API server allocates. Default: "
 #define APISERVER_ARG_HELP "Pass another flag to kube-apiserver. May be repeated."
 
+#define ISSUER_HELP \
+	"Accept the ID tokens of this OpenID Connect provider. The names of its users and groups" \
+	" get the prefix \"oidc:\"."
+#define ISSUER_CA_HELP "The CA of the provider's certificate. Default: the CAs of the system."
+#define AUDIT_PATH_HELP \
+	"Record who changed what in this file, or with - on standard output. Default: audit.log" \
+	" in --dir for a service, and the audit trail of the local hub for a command."
+#define AUDIT_SIZE_HELP "Rotate the audit log at this size. 0 disables rotation. Default: 10."
+#define AUDIT_BACKUP_HELP "The rotated audit logs to keep. Default: 9, or 1 for a twin."
+
 #define APISERVER_FLAGS(node_ports) \
+	FLAG("--oidc-issuer-url", "URL", ISSUER_HELP), \
+	FLAG("--oidc-client-id", "ID", "The client for which ID tokens must be issued."), \
+	FLAG("--oidc-ca-file", "FILE", ISSUER_CA_HELP, .kind = FLAG_PATH), \
+	FLAG("--oidc-username-claim", "CLAIM", "The claim that names the user. Default: email."), \
+	FLAG("--oidc-groups-claim", "CLAIM", "The claim that lists the groups. Default: groups."), \
+	FLAG("--audit-log-path", "FILE", AUDIT_PATH_HELP, .kind = FLAG_PATH), \
+	FLAG("--audit-log-maxsize", "MIB", AUDIT_SIZE_HELP, .kind = FLAG_NUMBER, .most = 100000), \
+	FLAG("--audit-log-maxbackup", "N", AUDIT_BACKUP_HELP, .kind = FLAG_NUMBER, .most = 1000), \
 	FLAG("--bind-address", "IP", BIND_ADDRESS_HELP), \
 	FLAG("--service-node-port-range", "FIRST-LAST", NODE_PORTS_HELP node_ports "."), \
 	FLAG("--kube-apiserver", "FILE", KUBE_APISERVER_HELP, .kind = FLAG_PATH), \

@@ -13,7 +13,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define WORDS_MAX (APISERVER_ARGS_MAX + 40)
+#define WORDS_MAX (APISERVER_ARGS_MAX + 60)
 #define LOG_NAME "kube-apiserver.log"
 #define LOG_TAIL_BYTES 1500
 /* An object that the API server cannot decrypt keeps the informer of its kind from syncing. */
@@ -89,6 +89,34 @@ static void add_security(struct apiserver_words *words, const struct apiserver *
 	add(words, "--service-account-signing-key-file=%s/" APISERVER_SIGNER ".key", dir);
 }
 
+/* The API server connects to the provider in the background, and not through an egress route.  The
+ * prefix keeps the provider from naming Kubernetes' own users and groups. */
+static void add_sign_on(struct apiserver_words *words, const struct invocation *call)
+{
+	const char *user = invocation_text(call, "--oidc-username-claim");
+	const char *groups = invocation_text(call, "--oidc-groups-claim");
+
+	add_given(words, "--oidc-issuer-url", invocation_text(call, "--oidc-issuer-url"));
+	add_given(words, "--oidc-client-id", invocation_text(call, "--oidc-client-id"));
+	add_given(words, "--oidc-ca-file", invocation_text(call, "--oidc-ca-file"));
+	add(words, "--oidc-username-claim=%s", user ? user : "email");
+	add(words, "--oidc-groups-claim=%s", groups ? groups : "groups");
+	add(words, "--oidc-username-prefix=oidc:");
+	add(words, "--oidc-groups-prefix=oidc:");
+}
+
+/* Returns the descriptor of the policy, which the child inherits, or -1. */
+static int add_audit(struct apiserver_words *words)
+{
+	int fd = memfd_create("audit-policy", 0);
+
+	if (fd < 0 || dprintf(fd, "%s", apiserver_audit_policy) < 0)
+		words->is_incomplete = true;
+	add(words, "--audit-policy-file=/proc/self/fd/%d", fd);
+	add(words, "--audit-log-path=-");
+	return fd;
+}
+
 /* Kubernetes uses one route, "controlplane", for webhooks with a URL and for these flags. */
 static bool may_block_urls(const struct invocation *call)
 {
@@ -153,6 +181,8 @@ static void add_all(struct apiserver_words *words, const struct apiserver *serve
 
 	add_storage(words, server, settings);
 	add_security(words, server);
+	if (apiserver_uses_sign_on(server->call))
+		add_sign_on(words, server->call);
 	if (settings->emulated_minor && settings->emulated_minor != settings->binary.minor)
 		add(words, "--emulated-version=1.%d", settings->emulated_minor);
 	add(words, "--service-cluster-ip-range=%s", settings->service_range.text);
@@ -218,7 +248,7 @@ static int launch(struct apiserver *server, const struct apiserver_settings *set
 				    .output_fd = -1,
 				    .is_background = true};
 	char path[APISERVER_PATH_BYTES];
-	int status = EXIT_OK, egress_fd;
+	int status = EXIT_OK, egress_fd, policy_fd = -1;
 
 	add(&words, "%s", settings->binary.path);
 	egress_fd = add_egress(&words, server->egress,
@@ -229,6 +259,10 @@ static int launch(struct apiserver *server, const struct apiserver_settings *set
 	if (!server->is_service)
 		order.output_fd = open(apiserver_files_path(&server->files, LOG_NAME, path),
 				       O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (server->audit.events) {
+		policy_fd = add_audit(&words);
+		order.stdout_fd = server->audit.output_fd;
+	}
 	if (!server->is_service && order.output_fd < 0)
 		status = verb_cannot(strerror(errno), "create %s", path);
 	else if (words.is_incomplete || !child_start(&server->child, &order))
@@ -237,6 +271,8 @@ static int launch(struct apiserver *server, const struct apiserver_settings *set
 		close(order.output_fd);
 	if (egress_fd >= 0)
 		close(egress_fd);
+	if (policy_fd >= 0)
+		close(policy_fd);
 	while (words.count)
 		free(words.list[--words.count]);
 	return status;
@@ -262,6 +298,17 @@ static int await_ready(struct apiserver *server)
 	return EXIT_FAILED;
 }
 
+/* A command's directory is usually temporary, and its standard output belongs to the user. */
+static int start_audit(struct apiserver *server, const struct apiserver_settings *settings)
+{
+	server->audit = (struct apiserver_audit){
+		.site = settings->is_twin ? settings->name : NULL,
+		.dir = server->is_service ? server->files.dir : NULL,
+		.hub_data_dir = settings->hub_data_dir,
+	};
+	return apiserver_audit_start(&server->audit, server->call);
+}
+
 int apiserver_start(struct apiserver *server, const struct apiserver_settings *settings)
 {
 	char problem[STORE_PROBLEM_BYTES];
@@ -273,6 +320,8 @@ int apiserver_start(struct apiserver *server, const struct apiserver_settings *s
 	if (!status)
 		status = apiserver_files_write(&server->files, settings->name, server->port.host,
 					       server->port.url);
+	if (!status && apiserver_uses_audit(server->call))
+		status = start_audit(server, settings);
 	if (!status && service_range_store(server->hub.etcd, settings->registry,
 					   &settings->service_range, problem))
 		status = verb_cannot(problem, "store the range of cluster IPs");
@@ -316,6 +365,7 @@ void apiserver_stop(struct apiserver *server)
 	child_stop(&server->child, server->is_service ? STOP_GRACE_MS : 0);
 	egress_socket_stop(server->egress);
 	server->egress = NULL;
+	apiserver_audit_stop(&server->audit);
 }
 
 int apiserver_open(struct apiserver *server, const struct invocation *call, bool is_service)

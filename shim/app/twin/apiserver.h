@@ -13,6 +13,7 @@
 #include "shim/app/client/hub_client.h"
 #include "shim/app/runtime/systemd.h"
 #include "shim/app/twin/apiserver_args.h"
+#include "shim/app/twin/apiserver_audit.h"
 #include "shim/app/twin/apiserver_port.h"
 #include "shim/app/twin/child.h"
 #include "shim/app/twin/egress_socket.h"
@@ -25,6 +26,7 @@ struct apiserver_settings {
 	struct apiserver_binary binary;
 	int emulated_minor; /* 0: the binary's own version */
 	struct service_range service_range;
+	const char *hub_data_dir; /* whose audit trail gets the changes of a command, or NULL */
 	const char *node_ports;
 	const char *disabled_admission_plugins;
 	bool is_twin; /* A site writes its objects, including the URLs of webhooks. */
@@ -37,6 +39,7 @@ struct apiserver {
 	struct hub_client hub;
 	struct apiserver_port port;
 	struct apiserver_files files;
+	struct apiserver_audit audit;
 	struct systemd systemd;
 	struct child child;
 	struct egress_socket *egress; /* NULL: there is none */

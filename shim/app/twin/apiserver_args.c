@@ -3,8 +3,11 @@
 
 #include "shim/app/cli/verb.h"
 #include "shim/base/exit.h"
+#include "shim/base/plain.h"
 
+#include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 bool apiserver_has_arg(const struct invocation *call, const char *flag)
 {
@@ -18,10 +21,65 @@ bool apiserver_has_arg(const struct invocation *call, const char *flag)
 		/* Kubernetes also accepts underscores in the name of a flag. */
 		while (flag[at] && flag[at] == (name[at] == '_' ? '-' : name[at]))
 			at++;
-		if (!flag[at] && (!name[at] || name[at] == '='))
+		if (!flag[at] && (!name[at] || name[at] == '=' || flag[at - 1] == '-'))
 			return true;
 	}
 	return false;
+}
+
+bool apiserver_uses_sign_on(const struct invocation *call)
+{
+	return invocation_has(call, "--oidc-issuer-url") &&
+	       !apiserver_has_arg(call, "oidc-issuer-url") &&
+	       !apiserver_has_arg(call, "authentication-config");
+}
+
+bool apiserver_uses_audit(const struct invocation *call)
+{
+	return !apiserver_has_arg(call, "audit-");
+}
+
+static int check_sign_on(const struct invocation *call)
+{
+	const char *issuer = invocation_text(call, "--oidc-issuer-url");
+	const char *client = invocation_text(call, "--oidc-client-id");
+	const char *ca_file = invocation_text(call, "--oidc-ca-file");
+
+	if (!issuer && !client && !ca_file && !invocation_has(call, "--oidc-username-claim") &&
+	    !invocation_has(call, "--oidc-groups-claim"))
+		return EXIT_OK;
+	if (!issuer || !client || !client[0])
+		return verb_usage_error(
+			call, "single sign-on needs --oidc-issuer-url and --oidc-client-id.");
+	if (strncmp(issuer, "https://", strlen("https://")) != 0 || strpbrk(issuer, "?# "))
+		return verb_usage_error(call,
+					"--oidc-issuer-url must be an https URL without a query,"
+					" such as https://login.example.com, not \"%s\".",
+					issuer);
+	if (!apiserver_uses_sign_on(call)) {
+		plain_line(stderr, "kedge: warning: --oidc-issuer-url is ignored, because"
+				   " --kube-apiserver-arg configures authentication.");
+		return EXIT_OK;
+	}
+	if (apiserver_has_arg(call, "oidc-username-prefix") ||
+	    apiserver_has_arg(call, "oidc-groups-prefix"))
+		return verb_usage_error(call, "with --oidc-issuer-url, --kube-apiserver-arg cannot"
+					      " change the prefix of users or groups.");
+	if (ca_file && access(ca_file, R_OK))
+		return verb_cannot(strerror(errno), "read %s", ca_file);
+	return EXIT_OK;
+}
+
+static void warn_about_audit(const struct invocation *call)
+{
+	bool has_backend = apiserver_has_arg(call, "audit-log-path") ||
+			   apiserver_has_arg(call, "audit-webhook-config-file");
+
+	if (!apiserver_uses_audit(call) &&
+	    !(has_backend && apiserver_has_arg(call, "audit-policy-file")))
+		plain_line(stderr, "kedge: warning: nothing is audited. The audit flags in"
+				   " --kube-apiserver-arg replace kedge's audit log, but they lack"
+				   " audit-policy-file or audit-log-path.");
 }
 
 /* kedge must know the values of these flags. */
@@ -46,5 +104,6 @@ int apiserver_check_args(const struct invocation *call)
 			return verb_usage_error(call, "--kube-apiserver-arg cannot set %s.%s%s%s",
 						own[k][0], own[k][1] ? " Use kedge's flag " : "",
 						own[k][1] ? own[k][1] : "", own[k][1] ? "." : "");
-	return EXIT_OK;
+	warn_about_audit(call);
+	return check_sign_on(call);
 }

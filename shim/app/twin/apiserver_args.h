@@ -9,8 +9,12 @@
 
 #define APISERVER_ARGS_MAX 32 /* repetitions of --kube-apiserver-arg */
 
-/* Whether --kube-apiserver-arg sets the flag. */
+/* Whether --kube-apiserver-arg sets the flag.  A name that ends with "-" is a prefix. */
 bool apiserver_has_arg(const struct invocation *call, const char *flag);
+/* Whether kedge's --oidc-* flags apply, and whether kedge keeps the audit log.  Both yield to the
+ * user's own configuration of the API server. */
+bool apiserver_uses_sign_on(const struct invocation *call);
+bool apiserver_uses_audit(const struct invocation *call);
 /* Returns an exit status; errors go to stderr. */
 int apiserver_check_args(const struct invocation *call);
 

@@ -112,6 +112,8 @@ static void become(const struct child_order *order, pid_t parent, const sigset_t
 	if (order->output_fd >= 0 && (dup2(order->output_fd, STDOUT_FILENO) < 0 ||
 				      dup2(order->output_fd, STDERR_FILENO) < 0))
 		return;
+	if (order->stdout_fd && dup2(order->stdout_fd, STDOUT_FILENO) < 0)
+		return;
 	if (order->is_background &&
 	    (setsid() < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent ||
 	     dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO) < 0))

@@ -21,6 +21,7 @@ struct child_order {
 	char *const *words;
 	char *const *environment; /* NULL: that of this process */
 	int output_fd;		  /* for standard output and standard error; -1: inherited */
+	int stdout_fd;		  /* replaces `output_fd` for standard output; 0: none */
 	bool is_background; /* it gets no input or signals from the terminal, and dies with us */
 };
 

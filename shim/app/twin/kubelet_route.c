@@ -42,8 +42,15 @@ void kubelet_route_init(struct kubelet_route *route, const struct invocation *ca
 		else if (errno == EACCES)
 			return;
 	}
-	if (!location_find(&flags, &location))
-		pod_socket_path(location.control_socket, route->pod_socket);
+	if (!flags.config_file && hub->config_file) {
+		flags.config_file = hub->config_file;
+		flags.control_socket = flags.control_socket ? flags.control_socket : variable;
+	}
+	flags.uses_data_dir = flags.config_file;
+	if (location_find(&flags, &location))
+		return;
+	pod_socket_path(location.control_socket, route->pod_socket);
+	memcpy(route->data_dir, location.data_dir, sizeof(route->data_dir));
 }
 
 bool kubelet_route_has_port(const struct kubelet_route *route, int port)

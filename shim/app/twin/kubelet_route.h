@@ -12,6 +12,7 @@
 struct kubelet_route {
 	const char *site;
 	char pod_socket[PATH_MAX]; /* of the hub; "": it is not known */
+	char data_dir[PATH_MAX];   /* likewise */
 	_Atomic int ports[KUBELET_PORTS_MAX];
 	size_t next_port; /* the entry that the next new port replaces */
 };

@@ -307,6 +307,8 @@ int twin_command_run(const struct invocation *call)
 	status = apiserver_open(&twin.server, call, is_service);
 	if (!status) {
 		kubelet_route_init(&twin.kubelet_route, call, &twin.server.hub);
+		if (twin.kubelet_route.data_dir[0])
+			twin.settings.hub_data_dir = twin.kubelet_route.data_dir;
 		status = is_service ? serve(&twin) : run_once(&twin);
 	}
 	apiserver_close(&twin.server);

@@ -60,6 +60,11 @@ check "a given range is used" passes --service-cluster-ip-range=10.43.9.0/24,fd0
 check "and is remembered" passes --service-cluster-ip-range=10.43.9.0/24,fd00::/120 berlin
 check "further flags are passed on" passes --v=2 berlin --kube-apiserver-arg --v=2 --kube-apiserver-arg audit-log-path=-
 check "also without dashes" has_flag --audit-log-path=-
+check "an audit flag replaces kedge's policy" omits audit-policy-file cat "$work/flags"
+check "with a warning if nothing is audited" ends_with 0 'nothing is audited' twin berlin --kube-apiserver-arg audit_log_maxage=1 -- true
+sign_on=(--oidc-issuer-url https://127.0.0.1:1 --oidc-client-id kedge)
+check "single sign-on has a prefix" passes --oidc-groups-prefix=oidc: berlin "${sign_on[@]}" --oidc-username-claim sub
+check "and takes another claim" has_flag --oidc-username-claim=sub
 check "the hub's configuration provides its certificates" passes "--etcd-certfile=$work/tls/client.crt" berlin \
 	--config-file "$work/hub.yaml"
 check "and its address" has_flag "--etcd-servers=$secure"
@@ -77,6 +82,11 @@ check "a site that is newer than the binary" ends_with 1 kube-apiserver-1.38 twi
 check "no kube-apiserver" ends_with 1 stable-1.35 env -u KEDGE_KUBE_APISERVER PATH="$work/empty" "$kedge" twin berlin -- /bin/true
 check "compressed storage" ends_with 2 compressed twin berlin --kube-apiserver-arg storage_compression-config=x -- true
 check "another prefix" ends_with 2 etcd-prefix twin berlin --kube-apiserver-arg etcd-prefix=/x -- true
+check "groups without the prefix" ends_with 2 prefix twin berlin "${sign_on[@]}" --kube-apiserver-arg oidc_groups_prefix= -- true
+check "a provider without a client" ends_with 2 --oidc-client-id twin berlin "${sign_on[@]:0:2}" -- true
+check "a provider without TLS" ends_with 2 https twin berlin "${sign_on[@]/https/http}" -- true
+check "a provider's CA that is missing" ends_with 1 no.crt twin berlin "${sign_on[@]}" --oidc-ca-file "$work/no.crt" -- true
+check "an audit log that cannot be written" ends_with 1 'audit log' twin berlin --audit-log-path "$work/empty" -- true
 check "a bad range" ends_with 2 10.0.0.0/31 twin berlin --service-cluster-ip-range 10.0.0.0/31 -- true
 check "a port in use" ends_with 1 'in use' twin berlin --address "${plain#http://}" -- true
 check "a command without --" ends_with 2 'Put --' twin berlin kubectl
@@ -156,7 +166,7 @@ fleet=(--dir "$work/fleet-pki" --address "127.0.0.1:$(free_port)")
 check "fleet init prepares the directory" "$kedge" fleet init "${fleet[@]}"
 rm "$work/fleet-pki/ca.key"
 files=$(stat -c '%n %i' "$work"/fleet-pki/*)
-background fleet "$kedge" fleet serve "${fleet[@]}" --service-cluster-ip-range 10.43.0.128/25
+background fleet "$kedge" fleet serve "${fleet[@]}" --service-cluster-ip-range 10.43.0.128/25 --audit-log-path -
 check "the fleet gets ready without the CA's key" is_ready fleet
 check "and writes no file" prints "$files" stat -c '%n %i' "$work"/fleet-pki/*
 check "the oldest node sets its version" has_flag --emulated-version=1.34

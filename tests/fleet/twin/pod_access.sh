@@ -116,6 +116,15 @@ test_protocol() { # NAME
 	end_process "$work/attach/kedge.pid" TERM
 }
 
+test_audit() {
+	local name log=$work/berlin.cloud/pki/audit.log
+	for name in exec attach portforward log; do
+		check "the audit log has $name" jq -es "any(.object == \"pods/shop/web/$name\" and .result == \"done\")" "$log"
+	done
+	check "it has refused sessions" jq -es 'any(.object == "pods/default/web/exec" and .result != "done")' "$log"
+	check "it has no arguments" omits 'printf|started' cat "$log"
+}
+
 test_broken_link() {
 	local protocol
 	background follow "${twin[@]}" logs -f web
@@ -154,6 +163,7 @@ test_levels
 test_boundary
 test_roles
 for protocol in "${protocols[@]}"; do test_protocol "$protocol"; done
+test_audit
 test_broken_link
 kedge_stop "$work/berlin.cloud"
 "$root/tests/kube/cluster.sh" apiserver-stop "$work/berlin" KILL # It would wait for the watches of kwok.
