@@ -37,6 +37,8 @@ for i in "${!programs[@]}"; do
 	printf '%-60s %3d passed, %d failed, %d s\n' "${program#"$out"/tests/}" "$p" "$f" "$seconds"
 	if [ "$f" -gt 0 ]; then
 		said+="== ${program#"$out"/tests/} failed with exit status $code"$'\n'$(tail -n 60 <<<"$text")$'\n'
+		# The output of later tests may have displaced the failed assertions.
+		said+=$(grep -aE '^\[ +(ERROR|LINE) +\]' <<<"$text" | tail -n 10)$'\n'
 	fi
 	passed=$((passed + p)) failed=$((failed + f))
 done
