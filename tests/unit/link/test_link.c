@@ -205,6 +205,11 @@ static void test_a_message_that_is_too_large_is_not_taken(void **state)
 	pair_fini(&pair);
 }
 
+static bool has_sent_all(void *link)
+{
+	return link_queued(link) == 0;
+}
+
 static void test_what_gets_shorter_goes_compressed(void **state)
 {
 	struct pair pair;
@@ -220,6 +225,8 @@ static void test_what_gets_shorter_goes_compressed(void **state)
 	rig_call(&pair.rig, send_burst, &small);
 	rig_call(&pair.rig, send_burst, &noise);
 	wait_received(&pair.hub, 30, SOON_MS);
+	/* The sender counts a message when gRPC reports the write, which can follow its arrival. */
+	rig_wait(&pair.rig, has_sent_all, pair.edge.link, SOON_MS);
 	edge = links_counters(pair.edge.links);
 	hub = links_counters(pair.hub.links);
 	assert_int_equal(edge->traffic.compressed_sent, 10);
