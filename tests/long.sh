@@ -67,6 +67,7 @@ part twin_apiservers tests/fleet/twin/apiservers.sh
 part twin_apiservers_etcd env HUB=etcd tests/fleet/twin/apiservers.sh
 part twin_boundary tests/fleet/twin/boundary.sh
 part twin_boundary_etcd env HUB=etcd tests/fleet/twin/boundary.sh writes
+part fleet_sso tests/fleet/sso/run.sh
 part fleet_delivery tests/fleet/delivery.sh
 part fleet_delivery_etcd env HUB=etcd tests/fleet/delivery.sh
 part fleet_health tests/fleet/health.sh

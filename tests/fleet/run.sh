@@ -29,6 +29,7 @@ part fleet_hub_restore tests/fleet/hub_restore.sh
 part fleet_hub_upgrade tests/fleet/hub_upgrade.sh
 part fleet_roles tests/fleet/roles/run.sh
 part fleet_clients tests/fleet/clients.sh
+part fleet_sso tests/fleet/sso/run.sh
 part fleet_charts tests/fleet/charts.sh
 part fleet_charts_late tests/fleet/charts.sh --late
 part fleet_demo env HUB=sqlite tests/fleet/demo.sh

@@ -14,4 +14,4 @@ redirect() { "${curl[@]}" -o /dev/null -w '%{redirect_url}' "$@"; }
 url=$(redirect "$issuer/auth?$client&response_type=code&scope=openid+email&code_challenge=$challenge&code_challenge_method=S256")
 url=$(redirect "${url%%\?*}" -d "id=${url##*=}&username=$name&password=$name")
 url=$(redirect "$url")
-"${curl[@]}" "$issuer/oauth/token" -d "$client&grant_type=authorization_code&code_verifier=$verifier&${url#*\?}" | jq -er .id_token
+"${curl[@]}" "$issuer/oauth/token" -d "$client&grant_type=authorization_code&code_verifier=$verifier&${url#*\?}" | jq -enr 'input.id_token'
