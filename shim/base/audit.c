@@ -15,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define FIELDS_MAX 13
+#define FIELDS_MAX 14
 #define NO_LOGIN UINT32_MAX /* what the kernel says of daemons */
 
 /* --- a line ----------------------------------------------------------------------------------- */
@@ -34,6 +34,7 @@ static void list_fields(const struct audit_entry *entry, struct log_field fields
 	if (entry->object.size)
 		fields[count++] = (struct log_field)LOG_BYTES("object", entry->object);
 	count = add_string(fields, count, "user", entry->user);
+	count = add_string(fields, count, "reported_user", entry->reported_user);
 	count = add_string(fields, count, "authenticated_by", entry->authenticated_by);
 	count = add_string(fields, count, "certificate", entry->certificate);
 	count = add_string(fields, count, "groups", entry->groups);
@@ -125,15 +126,16 @@ static bool add_text(struct buffer *left, const char *text)
 	return buffer_append(left, bytes_of(text ? text : "", (text ? strlen(text) : 0) + 1));
 }
 
-static bool encode_left(const struct audit_entry *entry, struct buffer *left)
+bool audit_encode(const struct audit_entry *entry, struct buffer *out)
 {
 	char user[AUDIT_USER_BYTES], now[32];
 
 	audit_user(getuid(), getpid(), user);
 	now_text(now);
-	return add_text(left, MARK) && add_text(left, now) && add_text(left, entry->verb) &&
-	       buffer_append(left, entry->object) && add_text(left, "") && add_text(left, user) &&
-	       add_text(left, entry->result) && add_text(left, entry->detail);
+	return add_text(out, MARK) && add_text(out, now) && add_text(out, entry->verb) &&
+	       buffer_append(out, entry->object) && add_text(out, "") &&
+	       add_text(out, entry->user ? entry->user : user) && add_text(out, entry->result) &&
+	       add_text(out, entry->detail);
 }
 
 void audit_leave(const char *data_dir, const struct audit_entry *entry)
@@ -145,7 +147,7 @@ void audit_leave(const char *data_dir, const struct audit_entry *entry)
 	if (fd < 0)
 		return;
 	give_to_owner(data_dir, fd);
-	if (encode_left(entry, &left) && !flock(fd, LOCK_EX) &&
+	if (audit_encode(entry, &left) && !flock(fd, LOCK_EX) &&
 	    lseek(fd, 0, SEEK_END) + (off_t)left.size <= AUDIT_LEFT_BYTES_MAX) {
 		bytes = buffer_bytes(&left);
 		if (write(fd, bytes.data, bytes.size) < 0)
@@ -169,32 +171,37 @@ static const char *next_text(const char **at, const char *end)
 	return text;
 }
 
-static void put_left(const char *at, const char *end)
+bool audit_decode(struct bytes encoded, struct audit_entry *entry)
 {
 	const char *texts[LEFT_COUNT];
-	struct audit_entry entry = {.source = "local"};
+	const char *at = (const char *)encoded.data, *end;
 
+	if (encoded.size < sizeof(MARK) || memcmp(at, MARK, sizeof(MARK)) != 0)
+		return false;
+	end = at + encoded.size;
+	at += sizeof(MARK);
 	for (int i = 0; i < LEFT_COUNT; i++)
 		if (!(texts[i] = next_text(&at, end)))
-			return;
-	entry.time = texts[LEFT_TIME];
-	entry.verb = texts[LEFT_VERB];
-	entry.object = bytes_of_string(texts[LEFT_OBJECT]);
-	entry.user = texts[LEFT_USER];
-	entry.result = texts[LEFT_RESULT][0] ? texts[LEFT_RESULT] : NULL;
-	entry.detail = texts[LEFT_DETAIL];
-	audit_put(&entry);
+			return false;
+	entry->time = texts[LEFT_TIME];
+	entry->verb = texts[LEFT_VERB];
+	entry->object = bytes_of_string(texts[LEFT_OBJECT]);
+	entry->user = texts[LEFT_USER];
+	entry->result = texts[LEFT_RESULT][0] ? texts[LEFT_RESULT] : NULL;
+	entry->detail = texts[LEFT_DETAIL];
+	return true;
 }
 
 static void put_all_left(const char *at, const char *end)
 {
 	while (at < end) {
 		const char *nul = memchr(at, 0, (size_t)(end - at));
+		struct audit_entry entry = {.source = "local"};
 
 		if (!nul)
 			return;
-		if (!strcmp(at, MARK))
-			put_left(nul + 1, end);
+		if (audit_decode(bytes_of(at, (size_t)(end - at)), &entry))
+			audit_put(&entry);
 		at = nul + 1;
 	}
 }

@@ -7,6 +7,7 @@
  *	verb		what was done: "site add", "join", "pending approve", "put"
  *	object		on what: a site, a key
  *	user		who was authorized: an etcd user, a common name, a site, "uid 0"
+ *	reported_user	the account and host that a client has named, without proof
  *	authenticated_by  how: "token", "certificate", "join token" or "site key"
  *	certificate	the common name of the client's certificate, whoever the user is
  *	groups		organizations in that certificate, with commas between them
@@ -28,7 +29,7 @@
 #ifndef SHIM_BASE_AUDIT_H
 #define SHIM_BASE_AUDIT_H
 
-#include "shim/base/bytes.h"
+#include "shim/base/buffer.h"
 #include "shim/base/limits.h"
 
 #include <sys/types.h>
@@ -39,6 +40,7 @@ struct audit_entry { /* all but the verb may be missing */
 	const char *verb;
 	struct bytes object;
 	const char *user;
+	const char *reported_user;
 	const char *authenticated_by;
 	const char *certificate;
 	const char *groups;
@@ -62,6 +64,11 @@ void audit_refuse_tick(void); /* once a second or so */
 void audit_leave(const char *data_dir, const struct audit_entry *entry);
 /* What was left since the last time.  One look at a file when there is nothing. */
 void audit_take(const char *data_dir);
+
+/* Appends the verb, object, user, result and detail, and the present time, for another process. */
+bool audit_encode(const struct audit_entry *entry, struct buffer *out);
+/* Sets those fields, which then point into `encoded`.  Returns false if it is malformed. */
+bool audit_decode(struct bytes encoded, struct audit_entry *entry);
 
 #define AUDIT_USER_BYTES 64
 

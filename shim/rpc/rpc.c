@@ -324,7 +324,7 @@ void rpc_submit(struct call *call, void (*reply)(struct call *call, const struct
 	write->reply = reply;
 	audit_client_submitted(call);
 	if (server->config.writer_of)
-		write->writer = server->config.writer_of(call);
+		write->writer = server->config.writer_of(call, &write->op);
 	arena_init(&write->results, CALL_ARENA_BYTES_MAX);
 	write->results.meter = &rpc_of(call)->results;
 	call_hold(call);

@@ -41,8 +41,8 @@ struct rpc_config {
 	int64_t progress_interval_ms;	/* --watch-progress-notify-interval */
 	int64_t request_timeout_ms;	/* 0: REQUEST_TIMEOUT_MS */
 	/* Who writes, in the call's arena, taken while he is there; and what he has written,
-	 * whether he still is or not.  On the loop.  The first is NULL: nobody wants to know. */
-	const void *(*writer_of)(struct call *call);
+	 * whether he still is or not.  On the loop.  The first may be NULL, or return NULL. */
+	const void *(*writer_of)(struct call *call, const struct op *op);
 	void (*on_written)(const void *writer, const struct op *op);
 	const char *readers; /* common names of who may only read, comma-separated; or NULL */
 	struct lead_port lead;

@@ -6,6 +6,7 @@
 #include "shim/base/list.h"
 #include "shim/base/plain.h"
 #include "shim/rpc/audit_client.h"
+#include "sync/hub/etcd/command_audit.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -126,12 +127,18 @@ void audit_left_stop(struct audit_left *left)
 
 /* --- what clients write ----------------------------------------------------------------------- */
 
-const void *audit_writer_of(struct call *call)
+const void *audit_writer_of(struct call *call, const struct op *op)
 {
 	static const struct audit_entry nobody = {.user = "?"}; /* memory is out */
 	struct audit_entry *writer = arena_new(call_arena(call), struct audit_entry);
 
+	(void)op;
 	return writer && audit_client_of_write(call, writer) ? writer : &nobody;
+}
+
+const void *audit_command_writer_of(struct call *call, const struct op *op)
+{
+	return command_audit_value_of(op).size ? audit_writer_of(call, op) : NULL;
 }
 
 struct writing {
@@ -197,7 +204,9 @@ void audit_written(const void *context, const struct op *op)
 		put_delete(&writing, &op->in.delete_range, op->out.delete_range.deleted);
 		break;
 	case OP_TXN:
-		put_txn(&writing, &op->in.txn, &op->out.txn);
+		if (!op->out.txn.succeeded ||
+		    !command_audit_put(command_audit_value_of(op), &writing.entry))
+			put_txn(&writing, &op->in.txn, &op->out.txn);
 		break;
 	case OP_LEASE_REVOKE: /* its keys go with it */
 		snprintf(lease, sizeof(lease), "%llx", (long long)op->in.lease_revoke.id);

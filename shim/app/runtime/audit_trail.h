@@ -27,7 +27,9 @@ void audit_left_start(struct audit_left *left, struct sync_daemon *sync, const c
 void audit_left_stop(struct audit_left *left);
 
 /* Each key that a client's write has written or deleted, and the user who did it. */
-const void *audit_writer_of(struct call *call);
+const void *audit_writer_of(struct call *call, const struct op *op);
 void audit_written(const void *writer, const struct op *op);
+/* Without --audit-writes: selects only the entries of sync/hub/etcd/command_audit.h. */
+const void *audit_command_writer_of(struct call *call, const struct op *op);
 
 #endif

@@ -192,7 +192,7 @@ static bool open_rpc(struct program *program)
 		.txn_ops_max = config->max_txn_ops,
 		.progress_interval_ms = config->watch_progress_interval_ns / NS_PER_MS,
 		.request_timeout_ms = request_timeout_ms(config),
-		.writer_of = config->audit_writes ? audit_writer_of : NULL,
+		.writer_of = config->audit_writes ? audit_writer_of : audit_command_writer_of,
 		.on_written = audit_written,
 		.lead = paired_port(program),
 		.may_pause = paired_may_pause,

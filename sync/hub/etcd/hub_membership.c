@@ -9,6 +9,7 @@
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
 #include "sync/host/dates.h"
+#include "sync/hub/etcd/command_audit.h"
 #include "sync/hub/etcd/compaction_watch.h"
 #include "sync/hub/etcd/etcd_preflight.h"
 #include "sync/hub/etcd/published_rules.h"
@@ -334,6 +335,8 @@ static enum status poll_once(struct hub_membership *membership, unsigned number)
 		status = put_live(membership, membership->lease);
 	if (status == STATUS_OK && (number % ORPHAN_POLLS == 0 || membership->searched))
 		status = find_orphans(membership);
+	if (status == STATUS_OK)
+		command_audit_take(membership->client);
 	if (status == STATUS_OK)
 		status = orphan_keys_scan(&membership->orphan_keys, membership->client,
 					  membership->hub, membership->problem);
