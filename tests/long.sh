@@ -70,6 +70,9 @@ part twin_boundary_etcd env HUB=etcd tests/fleet/twin/boundary.sh writes
 part fleet_sso tests/fleet/sso/run.sh
 part fleet_delivery tests/fleet/delivery.sh
 part fleet_delivery_etcd env HUB=etcd tests/fleet/delivery.sh
+part fleet_remote env HUB=etcd tests/fleet/remote.sh
+part fleet_command_audit tests/fleet/command_audit.sh
+part fleet_command_audit_etcd env HUB=etcd tests/fleet/command_audit.sh
 part fleet_health tests/fleet/health.sh
 part fleet_differences tests/fleet/differences.sh
 part fleet_hub_restore tests/fleet/hub_restore.sh

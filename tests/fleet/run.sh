@@ -20,6 +20,8 @@ part fleet_gates_etcd env HUB=etcd tests/fleet/gates.sh
 part fleet_kinds tests/fleet/kinds.sh
 part fleet_values tests/fleet/values.sh
 part fleet_api_services tests/fleet/api_services.sh
+part fleet_remote tests/fleet/remote.sh
+part fleet_command_audit tests/fleet/command_audit.sh
 part fleet_health tests/fleet/health.sh
 part upgrade_consent tests/cli/upgrade_consent.py
 part fleet_upgrades tests/fleet/upgrades.sh

@@ -25,7 +25,7 @@ static bool is_name(struct bytes name)
 
 static void check_request(struct bytes head)
 {
-	struct bytes target = kubelet_http_connect_target(head);
+	struct bytes target = kubelet_http_target(head, "CONNECT");
 	struct access_request request;
 
 	if (!kubelet_http_parse(head, &request))

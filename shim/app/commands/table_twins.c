@@ -44,6 +44,13 @@
 	FLAG("--kube-apiserver-arg", "FLAG=VALUE", APISERVER_ARG_HELP, \
 	     .repeats_max = APISERVER_ARGS_MAX)
 
+#define KUBECTL_FLAGS \
+	FLAG("--kubeconfig", "FILE", \
+	     "Send the command to the fleet API server with kubectl, instead of connecting " \
+	     "to the hub's store. $KUBECONFIG alone does not do that.", \
+	     .kind = FLAG_PATH), \
+		FLAG("--context", "NAME", "Send the command with this context of kubectl.")
+
 const struct command twin_commands[] = {
 	{
 		.name = "get",
@@ -194,7 +201,8 @@ const struct command twin_commands[] = {
 				    .kind = FLAG_DURATION),
 			       SWITCH("--replaced",
 				      "With --site, print the saved copies of objects whose local "
-				      "changes were replaced, as a List for kubectl.")),
+				      "changes were replaced, as a List for kubectl."),
+			       KUBECTL_FLAGS),
 		.traits = CONNECTS_TO_HUB | REPORTS,
 		.run = fleet_status_run,
 	},
@@ -210,7 +218,8 @@ const struct command twin_commands[] = {
 					       "maintenance windows. Frozen sites stay frozen."),
 			       SWITCH("--skip-away",
 				      "Instead, let the stage that needs sites pass "
-				      "without those that are away, for this revision.")),
+				      "without those that are away, for this revision."),
+			       KUBECTL_FLAGS),
 		.traits = CONNECTS_TO_HUB | REPORTS,
 		.run = fleet_approve_run,
 	},
@@ -223,7 +232,8 @@ const struct command twin_commands[] = {
 		.examples = "kedge fleet reset shop --site berlin",
 		.flags = FLAGS(FLAG("--site", "NAME", "The site.", .is_required = true),
 			       SWITCH("--skip-hooks", "Do not run the Helm hooks that the site has "
-						      "missed or failed.")),
+						      "missed or failed."),
+			       KUBECTL_FLAGS),
 		.traits = CONNECTS_TO_HUB | REPORTS,
 		.run = fleet_reset_run,
 	},

@@ -4,96 +4,75 @@
 #include "shim/app/cli/verb.h"
 #include "shim/app/client/hub_client.h"
 #include "shim/app/config/config_values.h"
-#include "shim/app/fleet/etcd_store.h"
+#include "shim/app/fleet/command_kubectl.h"
 #include "shim/app/fleet/recovery_print.h"
 #include "shim/app/fleet/status_print.h"
-#include "shim/app/fleet/stored_rules.h"
-#include "shim/app/fleet/time_zones.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/fleet/commands.h"
-#include "sync/fleet/recover.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 #include <uv.h>
 
 #define WAIT_PAUSE_MS 1000
+#define WAIT_OUTAGE_MS 180000 /* enough for the restart of a fleet server */
 
-struct fleet_session {
+struct fleet_command {
 	const struct invocation *call;
-	const char *site; /* NULL: the command is about no particular site */
-	struct hub_client hub;
-	struct etcd_store store;
-	struct rules *rules;
-	struct fleet_controller *controller;
-	char message[FLEET_MESSAGE_BYTES];
+	struct hub_client hub; /* not open if the command goes through the fleet API server */
+	struct command_result result;
 };
 
-/* The controller reads `only_site`, or all sites for NULL. */
-static int run_for_sites(const struct invocation *call, const char *only_site,
-			 int (*run)(struct fleet_session *session))
+static int open_connection(struct fleet_command *command)
 {
-	struct fleet_session session = {.call = call, .site = invocation_text(call, "--site")};
-	int status = hub_client_open(&session.hub, call), minor = 0;
+	static const char *const direct[] = {"--endpoints", "--config-file", "--cacert",  "--cert",
+					     "--key",	    "--user",	     "--password"};
+	const struct invocation *call = command->call;
+
+	if (!invocation_has(call, "--kubeconfig") && !invocation_has(call, "--context"))
+		return hub_client_open(&command->hub, call);
+	for (size_t i = 0; i < sizeof(direct) / sizeof(*direct); i++)
+		if (invocation_has(call, direct[i]))
+			return verb_usage_error(call,
+						"%s cannot be used with --kubeconfig or --context",
+						direct[i]);
+	return EXIT_OK;
+}
+
+static void execute(struct fleet_command *command, int64_t outage_ms)
+{
+	json_decref(command->result.report);
+	command->result = command->hub.etcd
+				  ? command_execute(command->hub.etcd, command->call, NULL)
+				  : command_kubectl(command->call, outage_ms);
+}
+
+static int fail(const struct fleet_command *command, const char *operation)
+{
+	const char *name = command->call->argument ? command->call->argument : "the Placements";
+	const char *site = invocation_text(command->call, "--site");
+
+	return verb_cannot(command->result.problem, "%s %s%s%s", operation, name,
+			   site ? " at " : "", site ? site : "");
+}
+
+static int run(const struct invocation *call, const char *operation,
+	       int (*show)(struct fleet_command *command))
+{
+	struct fleet_command command = {.call = call};
+	int status = open_connection(&command);
 
 	if (status)
 		return status;
-	etcd_store_init(&session.store, session.hub.etcd);
-	status = stored_rules_fetch(session.hub.etcd, &session.rules);
-	if (!status)
-		status = stored_version_fetch(session.hub.etcd, &minor);
-	if (!status) {
-		session.controller =
-			fleet_controller_new(&(struct fleet_config){.store = &session.store.store,
-								    .rules = session.rules,
-								    .kubernetes_minor = minor,
-								    .zones = time_zones_of_system(),
-								    .only_site = only_site});
-		status = session.controller ? run(&session)
-					    : verb_cannot("out of memory", "read the fleet");
-	}
-	fleet_controller_free(session.controller);
-	rules_free(session.rules);
-	hub_client_close(&session.hub);
+	execute(&command, 0);
+	status = command.result.report ? show(&command) : fail(&command, operation);
+	json_decref(command.result.report);
+	hub_client_close(&command.hub);
 	return status;
 }
 
-static int run_session(const struct invocation *call, int (*run)(struct fleet_session *session))
-{
-	const char *site = invocation_text(call, "--site");
-
-	return run_for_sites(call, site ? site : "", run);
-}
-
-static int fail(const struct fleet_session *session, const char *operation)
-{
-	const char *name = session->call->argument ? session->call->argument : "the Placements";
-	const char *problem = session->store.problem[0] ? session->store.problem
-			      : session->message[0]	? session->message
-							: "out of memory";
-
-	return verb_cannot(problem, "%s %s%s%s", operation, name, session->site ? " at " : "",
-			   session->site ? session->site : "");
-}
-
 /* --- status ----------------------------------------------------------------------------------- */
-
-static json_t *make_report(struct fleet_session *session)
-{
-	const char *name = session->call->argument;
-	json_t *list, *one;
-
-	if (invocation_has(session->call, "--replaced"))
-		return fleet_report_replaced(session->controller, name, session->message);
-	if (session->site)
-		return fleet_report_site(session->controller, name, session->message);
-	list = fleet_report_placements(session->controller, name, session->message);
-	if (!list || !name)
-		return list ? json_pack("{so}", "placements", list) : NULL;
-	one = json_incref(json_array_get(list, 0));
-	json_decref(list);
-	return one;
-}
 
 /* Returns the exit status of --wait, or -1 if the command must keep waiting. */
 static int outcome_of(const json_t *report)
@@ -117,34 +96,35 @@ static int outcome_of(const json_t *report)
 }
 
 /* Replaces the report with the last one, which is NULL after a failure. */
-static int wait_for_outcome(struct fleet_session *session, json_t **report)
+static int wait_for_outcome(struct fleet_command *command)
 {
-	const char *timeout = invocation_text(session->call, "--timeout");
+	const char *timeout = invocation_text(command->call, "--timeout");
 	int64_t timeout_ns = 0, start_ns = clock_now_ns(&clock_system);
 	char shown[FLEET_MESSAGE_BYTES] = "";
 
 	if (!timeout || !duration_parse(timeout, &timeout_ns))
 		timeout_ns = INT64_MAX;
-	while (*report && outcome_of(*report) < 0) {
-		const char *message = status_message_of(*report);
+	while (command->result.report && outcome_of(command->result.report) < 0) {
+		const char *message = status_message_of(command->result.report);
+		int64_t left_ns = timeout_ns - (clock_now_ns(&clock_system) - start_ns);
 
-		if (clock_now_ns(&clock_system) - start_ns >= timeout_ns) {
+		if (left_ns <= 0) {
 			plain_line(stderr, "kedge: stopped waiting after %s.", timeout);
 			return EXIT_FAILED;
 		}
 		if (strcmp(shown, message) != 0)
 			plain_line(stderr, "%s.", message);
 		TEXT_SET(shown, message);
-		json_decref(*report);
 		uv_sleep(WAIT_PAUSE_MS);
-		*report = make_report(session);
+		execute(command, MIN(left_ns / NS_PER_MS + 1, WAIT_OUTAGE_MS));
 	}
-	return outcome_of(*report);
+	return outcome_of(command->result.report);
 }
 
-static int print_report(const struct fleet_session *session, const json_t *report)
+static int print_report(const struct fleet_command *command)
 {
-	struct invocation call = *session->call;
+	const json_t *report = command->result.report;
+	struct invocation call = *command->call;
 	char *text;
 	int status;
 
@@ -165,16 +145,13 @@ static int print_report(const struct fleet_session *session, const json_t *repor
 	return status;
 }
 
-static int show_status(struct fleet_session *session)
+static int show_status(struct fleet_command *command)
 {
-	json_t *report = make_report(session);
-	int outcome = invocation_has(session->call, "--wait") ? wait_for_outcome(session, &report)
-							      : EXIT_OK;
-	int status = report ? print_report(session, report) : fail(session, "show");
+	int outcome = invocation_has(command->call, "--wait") ? wait_for_outcome(command) : EXIT_OK;
+	int status = command->result.report ? print_report(command) : fail(command, "show");
 
-	if (!status && session->message[0] && invocation_has(session->call, "--replaced"))
-		status = fail(session, "show all saved copies of");
-	json_decref(report);
+	if (!status && command->result.problem[0])
+		status = fail(command, "show all saved copies of");
 	return status ? status : outcome;
 }
 
@@ -190,40 +167,17 @@ int fleet_status_run(const struct invocation *call)
 					"--replaced needs --site, and cannot be used with --wait");
 	if (invocation_has(call, "--timeout") && !waits)
 		return verb_usage_error(call, "--timeout needs --wait");
-	return run_session(call, show_status);
+	return run(call, "show", show_status);
 }
 
 /* --- changes ---------------------------------------------------------------------------------- */
 
-/* Reports a successful change, which `session->message` describes. */
-static int print_change(const struct fleet_session *session)
+static int show_change(struct fleet_command *command)
 {
-	json_t *report;
-	int status;
-
-	if (session->call->format == OUTPUT_TEXT) {
-		plain_line(stdout, "%s.", session->message);
-		return EXIT_OK;
-	}
-	report = json_pack("{ss* ss* ss}", "name", session->call->argument, "site", session->site,
-			   "message", session->message);
-	status = report ? print_report(session, report)
-			: verb_cannot("out of memory", "print the result");
-	json_decref(report);
-	return status;
-}
-
-static int approve(struct fleet_session *session)
-{
-	const struct invocation *call = session->call;
-	enum fleet_approval approval = invocation_has(call, "--now")	     ? APPROVE_NOW
-				       : invocation_has(call, "--skip-away") ? APPROVE_SKIP_AWAY
-									     : APPROVE_NEXT;
-
-	if (!fleet_approve(session->controller, call->argument, invocation_text(call, "--revision"),
-			   approval, session->message))
-		return fail(session, "approve");
-	return print_change(session);
+	if (command->call->format != OUTPUT_TEXT)
+		return print_report(command);
+	plain_line(stdout, "%s.", object_json_text(command->result.report, "message"));
+	return EXIT_OK;
 }
 
 int fleet_approve_run(const struct invocation *call)
@@ -232,76 +186,32 @@ int fleet_approve_run(const struct invocation *call)
 		return verb_usage_error(
 			call,
 			"--now cannot be used with --skip-away. Run the command once with each");
-	return run_session(call, approve);
-}
-
-static int reset(struct fleet_session *session)
-{
-	const char *name = session->call->argument;
-	bool skips_hooks = invocation_has(session->call, "--skip-hooks");
-
-	if (!fleet_request(session->controller, name,
-			   skips_hooks ? REQUEST_SKIP_HOOKS : REQUEST_RESET, session->message))
-		return fail(session, "reset");
-	message_set(session->message, "The objects of %s are reset when %s answers", name,
-		    session->site);
-	return print_change(session);
+	return run(call, "approve", show_change);
 }
 
 int fleet_reset_run(const struct invocation *call)
 {
-	return run_session(call, reset);
+	return run(call, "reset", show_change);
 }
 
-static int recover(struct fleet_session *session)
+static int show_recovery(struct fleet_command *command)
 {
-	const struct invocation *call = session->call;
-	unsigned flags = (invocation_has(call, "--yes") ? RECOVER_DECIDES : 0U) |
-			 (invocation_has(call, "--skip-hooks") ? RECOVER_SKIPS_HOOKS : 0U);
-	json_t *report =
-		fleet_recover(session->controller, call->argument, flags, session->message);
-	int status = EXIT_OK;
-
-	if (!report)
-		return fail(session, "recover");
-	if (call->format == OUTPUT_TEXT)
-		recovery_print(report);
-	else
-		status = print_report(session, report);
-	json_decref(report);
-	return status;
-}
-
-static int hold(struct fleet_session *session)
-{
-	if (!fleet_hold(session->controller, session->call->argument, session->message))
-		return fail(session, "hold");
-	return print_change(session);
+	if (command->call->format != OUTPUT_TEXT)
+		return print_report(command);
+	recovery_print(command->result.report);
+	return EXIT_OK;
 }
 
 int fleet_recover_run(const struct invocation *call)
 {
 	if (!invocation_has(call, "--hold"))
-		return run_for_sites(call, NULL, recover);
+		return run(call, "recover", show_recovery);
 	if (invocation_has(call, "--yes") || invocation_has(call, "--skip-hooks"))
 		return verb_usage_error(call, "--hold cannot be used with --yes or --skip-hooks");
-	return run_session(call, hold);
-}
-
-static int remove_objects(struct fleet_session *session)
-{
-	const char *name = session->call->argument;
-
-	if (!fleet_request(session->controller, name, REQUEST_REMOVE, session->message))
-		return fail(session, "remove");
-	message_set(session->message,
-		    "The objects of %s are deleted when %s answers. Namespaces, "
-		    "CustomResourceDefinitions, claims, volumes and the ConfigMap site stay",
-		    name, session->site);
-	return print_change(session);
+	return run(call, "hold", show_change);
 }
 
 int fleet_remove_run(const struct invocation *call)
 {
-	return run_session(call, remove_objects);
+	return run(call, "remove", show_change);
 }

@@ -3,6 +3,8 @@
 
 #include "shim/app/cli/verb.h"
 #include "shim/app/client/site_states.h"
+#include "shim/app/fleet/command_api.h"
+#include "shim/app/fleet/command_registration.h"
 #include "shim/app/fleet/controller_thread.h"
 #include "shim/app/fleet/fleet_roles.h"
 #include "shim/app/fleet/rollout_metrics.h"
@@ -32,6 +34,7 @@ struct fleet_service {
 	struct controller_thread *controller;
 	struct rollout_metrics *metrics;
 	struct fleet_roles roles;
+	struct command_registration commands;
 	json_t *checksums; /* for site_objects_update() */
 	char problem[STORE_PROBLEM_BYTES];
 };
@@ -157,13 +160,16 @@ static int serve(struct fleet_service *fleet)
 	if (status)
 		return status;
 	controller_thread_use_apiserver(fleet->controller, &fleet->server);
+	command_registration_update(&fleet->commands, &fleet->server);
 	fleet_roles_update(&fleet->roles, &fleet->server);
 	while (apiserver_keep_running(&fleet->server, pause_ms, &status)) {
+		command_registration_update(&fleet->commands, &fleet->server);
 		fleet_roles_update(&fleet->roles, &fleet->server);
 		pause_ms = update_sites(fleet, &is_failing);
 		rollout_metrics_update(fleet->metrics, fleet->server.hub.etcd,
 				       controller_thread_success_s(fleet->controller));
 	}
+	command_registration_delete(fleet->server.hub.etcd);
 	return status;
 }
 
@@ -196,10 +202,13 @@ int fleet_serve_run(const struct invocation *call)
 	if (!status)
 		status = start_metrics(&fleet);
 	if (!status)
+		status = command_api_open(&fleet.server.hub.access, &fleet.settings.egress);
+	if (!status)
 		status = serve(&fleet);
 	rollout_metrics_stop(fleet.metrics);
 	controller_thread_stop(fleet.controller);
 	apiserver_close(&fleet.server);
+	command_api_close(&fleet.settings.egress);
 	json_decref(fleet.checksums);
 	return status > CHILD_SIGNAL_STATUS ? EXIT_OK : status;
 }

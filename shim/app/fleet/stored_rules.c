@@ -4,6 +4,7 @@
 #include "shim/app/cli/verb.h"
 #include "shim/app/client/stored_object.h"
 #include "shim/base/exit.h"
+#include "shim/base/problem.h"
 #include "shim/base/small_file.h"
 #include "sync/etcd/keys.h"
 #include "sync/fleet/layout.h"
@@ -19,7 +20,7 @@ static int parse(struct bytes text, const char *source, struct rules **ret_rules
 {
 	char problem[RULES_PROBLEM_BYTES] = "out of memory";
 
-	if (rules_parse(text.size ? text : BUILT_IN, ret_rules, problem))
+	if (rules_parse(text, ret_rules, problem))
 		return verb_cannot(problem, "use the rules in %s", source);
 	return EXIT_OK;
 }
@@ -49,18 +50,22 @@ int stored_rules_publish(struct etcd_client *etcd, const char *path, struct rule
 	return status;
 }
 
-int stored_rules_fetch(struct etcd_client *etcd, struct rules **ret_rules)
+enum err stored_rules_fetch(struct etcd_client *etcd, struct rules **ret_rules,
+			    char problem[STORE_PROBLEM_BYTES])
 {
-	char problem[STORE_PROBLEM_BYTES];
+	char why[RULES_PROBLEM_BYTES] = "out of memory";
 	struct kv kv;
 
 	if (keys_get(etcd, BYTES_LITERAL(FLEET_RULES), 0, &kv, problem) != STATUS_OK)
-		return verb_cannot(problem, "read the fleet");
+		return ERR_TIMEOUT;
 	if (!kv.mod_revision)
-		return verb_cannot("kedge fleet serve has never run on this store. Start it, or "
-				   "check --endpoints",
-				   "read the fleet");
-	return parse(kv.value, FLEET_RULES, ret_rules);
+		return problem_say(problem, ERR_MALFORMED,
+				   "kedge fleet serve has never run on this store. Start it, or "
+				   "check --endpoints");
+	if (rules_parse(kv.value.size ? kv.value : BUILT_IN, ret_rules, why))
+		return problem_say(problem, ERR_MALFORMED,
+				   "cannot use the rules in " FLEET_RULES ": %s", why);
+	return ERR_OK;
 }
 
 int stored_version_publish(struct etcd_client *etcd, int minor)
@@ -75,15 +80,16 @@ int stored_version_publish(struct etcd_client *etcd, int minor)
 	return EXIT_OK;
 }
 
-int stored_version_fetch(struct etcd_client *etcd, int *ret_minor)
+enum err stored_version_fetch(struct etcd_client *etcd, int *ret_minor,
+			      char problem[STORE_PROBLEM_BYTES])
 {
-	char version[VERSION_BYTES] = "", problem[STORE_PROBLEM_BYTES];
+	char version[VERSION_BYTES] = "";
 	struct kv kv;
 
 	if (keys_get(etcd, BYTES_LITERAL(FLEET_VERSION), 0, &kv, problem) != STATUS_OK)
-		return verb_cannot(problem, "read the fleet");
+		return ERR_TIMEOUT;
 	if (kv.mod_revision && kv.value.size && kv.value.size < sizeof(version))
 		memcpy(version, kv.value.data, kv.value.size);
 	*ret_minor = (int)strtol(version + strlen("1."), NULL, 10);
-	return EXIT_OK;
+	return ERR_OK;
 }

@@ -3,7 +3,8 @@
  *
  * The rules decide which objects belong to a revision, and the version which sites are blocked.  So
  * `kedge fleet serve` stores both in the hub, where the other commands find them.
- * Errors: an exit status; messages go to stderr.  The caller frees the rules. */
+ * Errors: in `problem`, or else an exit status with a message on stderr.
+ * The caller frees the rules. */
 #ifndef SHIM_APP_FLEET_STORED_RULES_H
 #define SHIM_APP_FLEET_STORED_RULES_H
 
@@ -12,10 +13,12 @@
 
 /* Reads the file, and stores it.  NULL stands for the built-in rules. */
 int stored_rules_publish(struct etcd_client *etcd, const char *path, struct rules **ret_rules);
-int stored_rules_fetch(struct etcd_client *etcd, struct rules **ret_rules);
+enum err stored_rules_fetch(struct etcd_client *etcd, struct rules **ret_rules,
+			    char problem[STORE_PROBLEM_BYTES]);
 
 int stored_version_publish(struct etcd_client *etcd, int minor);
 /* The minor version is 0 if none is stored. */
-int stored_version_fetch(struct etcd_client *etcd, int *ret_minor);
+enum err stored_version_fetch(struct etcd_client *etcd, int *ret_minor,
+			      char problem[STORE_PROBLEM_BYTES]);
 
 #endif

@@ -210,6 +210,12 @@ static void add_kubelet_client(struct apiserver_words *words, const char *dir)
 	add(words, "--kubelet-certificate-authority=");
 }
 
+static void add_aggregator_client(struct apiserver_words *words, const char *dir)
+{
+	add(words, "--proxy-client-cert-file=%s/" APISERVER_EGRESS_CLIENT ".crt", dir);
+	add(words, "--proxy-client-key-file=%s/" APISERVER_EGRESS_CLIENT ".key", dir);
+}
+
 /* --- the process ------------------------------------------------------------------------------ */
 
 static void print_log_tail(const struct apiserver *server)
@@ -254,7 +260,9 @@ static int launch(struct apiserver *server, const struct apiserver_settings *set
 	egress_fd = add_egress(&words, server->egress,
 			       settings->is_twin && may_block_urls(server->call));
 	add_all(&words, server, settings);
-	if (server->egress)
+	if (server->egress && settings->egress.is_aggregated_api)
+		add_aggregator_client(&words, server->files.dir);
+	else if (server->egress)
 		add_kubelet_client(&words, server->files.dir);
 	if (!server->is_service)
 		order.output_fd = open(apiserver_files_path(&server->files, LOG_NAME, path),

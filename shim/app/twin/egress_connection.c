@@ -45,7 +45,7 @@ static bool accept_connect(struct egress_connection *connection)
 {
 	while (read_head(connection)) {
 		struct host_port target =
-			host_port_split(kubelet_http_connect_target(connection->head));
+			host_port_split(kubelet_http_target(connection->head, "CONNECT"));
 		bool is_served =
 			connection->service->has_port(connection->service->context, target.number);
 
@@ -73,8 +73,9 @@ static bool has_own_certificate(const SSL *tls)
  * output that it has not read yet. */
 static void await_disconnect(struct egress_connection *connection)
 {
-	setsockopt(connection->fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){0},
-		   sizeof(struct timeval));
+	const struct timeval wait = {.tv_sec = connection->service->is_aggregated_api ? 1 : 0};
+
+	setsockopt(connection->fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait));
 	(void)SSL_shutdown(connection->tls);
 	shutdown(connection->fd, SHUT_WR);
 	while (read(connection->fd, connection->head_memory, KUBELET_HEAD_BYTES_MAX) > 0)
@@ -97,6 +98,8 @@ void egress_connection_serve(const struct egress_service *service, SSL_CTX *iden
 	const struct timeval wait = {.tv_sec = REQUEST_WAIT_S};
 
 	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait));
+	if (service->is_aggregated_api)
+		setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait));
 	if (!accept_connect(&connection))
 		return;
 	connection.tls = SSL_new(identity);

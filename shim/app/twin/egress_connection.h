@@ -32,6 +32,9 @@ struct egress_service {
 	void *context;
 	bool (*has_port)(const void *context, int port);
 	void (*serve)(struct egress_connection *connection);
+	/* The API server's aggregator gets client.crt instead of its kubelet client.  Such requests
+	 * are short, so their connections time out, and wait for each other if there are many. */
+	bool is_aggregated_api;
 };
 
 /* Returns when the API server has disconnected, or another thread has called shutdown() on the

@@ -55,7 +55,7 @@ static void free_slot(struct egress_slot *slot)
 	slot->owner = NULL;
 }
 
-static bool start_slot(struct egress_socket *egress, int fd)
+static struct egress_slot *find_slot(struct egress_socket *egress)
 {
 	struct egress_slot *slot = NULL;
 
@@ -65,13 +65,23 @@ static bool start_slot(struct egress_socket *egress, int fd)
 		if (!egress->slots[i].owner)
 			slot = &egress->slots[i];
 	}
+	return slot;
+}
+
+static bool start_slot(struct egress_socket *egress, int fd)
+{
+	struct egress_slot *slot;
+
+	while (!(slot = find_slot(egress)) && egress->service->is_aggregated_api &&
+	       !egress->is_stopping)
+		poll(NULL, 0, ACCEPT_RETRY_MS);
 	if (slot) {
 		*slot = (struct egress_slot){.owner = egress, .fd = fd};
 		if (!pthread_create(&slot->thread, NULL, serve_slot, slot))
 			return true;
 		slot->owner = NULL;
 	}
-	dprintf(fd, "HTTP/1.1 503 kedge twin has too many connections. Try again later.\r\n\r\n");
+	dprintf(fd, "HTTP/1.1 503 kedge has too many connections. Try again later.\r\n\r\n");
 	return false;
 }
 

@@ -25,8 +25,7 @@ static bool equals(struct bytes text, const char *word)
 	return bytes_equal(text, bytes_of_string(word));
 }
 
-/* Returns the target of a complete head that has this method, or nothing. */
-static struct bytes target_of(struct bytes head, const char *method)
+struct bytes kubelet_http_target(struct bytes head, const char *method)
 {
 	struct bytes rest = head, line, target;
 
@@ -37,11 +36,6 @@ static struct bytes target_of(struct bytes head, const char *method)
 		return BYTES_LITERAL("");
 	target = take_until(&line, " ");
 	return equals(line, "HTTP/1.1") ? target : BYTES_LITERAL("");
-}
-
-struct bytes kubelet_http_connect_target(struct bytes head)
-{
-	return target_of(head, "CONNECT");
 }
 
 static bool find_verb(struct bytes name, enum access_verb *ret_verb)
@@ -63,11 +57,11 @@ static bool find_verb(struct bytes name, enum access_verb *ret_verb)
 
 bool kubelet_http_parse(struct bytes head, struct access_request *ret_request)
 {
-	struct access_request request = {.query = target_of(head, "GET")};
+	struct access_request request = {.query = kubelet_http_target(head, "GET")};
 	struct bytes path;
 
 	if (!request.query.size)
-		request.query = target_of(head, "POST");
+		request.query = kubelet_http_target(head, "POST");
 	path = take_until(&request.query, "?");
 	if (take_until(&path, "/").size || !find_verb(take_until(&path, "/"), &request.verb))
 		return false;

@@ -13,8 +13,8 @@
 #define KUBELET_MESSAGE_BYTES_MAX 2048 /* A longer message in a refusal is truncated. */
 #define KUBELET_REFUSAL_BYTES_MAX (16 * 1024)
 
-/* Returns the HOST:PORT of a CONNECT request, or nothing for any other head. */
-struct bytes kubelet_http_connect_target(struct bytes head);
+/* Returns the target of a complete head that has this method, or nothing. */
+struct bytes kubelet_http_target(struct bytes head, const char *method);
 /* Returns false unless the head is a complete request for logs, exec, attach or port-forward. */
 bool kubelet_http_parse(struct bytes head, struct access_request *ret_request);
 /* Returns the value of the first header with this name, or nothing. */

@@ -33,7 +33,7 @@ static void test_a_request_is_split_into_its_parts(void **state)
 	assert_true(kubelet_http_parse(BYTES_LITERAL("GET /portForward/shop/web" END), &request));
 	assert_int_equal(request.verb, ACCESS_PORT_FORWARD);
 	assert_int_equal(request.container.size + request.query.size + request.headers.size, 0);
-	assert_text(kubelet_http_connect_target(BYTES_LITERAL("CONNECT [::1]:10250" END)),
+	assert_text(kubelet_http_target(BYTES_LITERAL("CONNECT [::1]:10250" END), "CONNECT"),
 		    "[::1]:10250");
 }
 
@@ -59,7 +59,7 @@ static void test_other_requests_are_rejected(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(heads) / sizeof(*heads); i++) {
 		assert_false(kubelet_http_parse(bytes_of_string(heads[i]), &request));
-		assert_text(kubelet_http_connect_target(bytes_of_string(heads[i])), "");
+		assert_text(kubelet_http_target(bytes_of_string(heads[i]), "CONNECT"), "");
 	}
 	assert_false(kubelet_http_parse(BYTES_LITERAL("GET /exec/a\0b/web/app" END), &request));
 }

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* command_registration.h - the APIService and the Service that make the fleet API server pass the
+ * requests for commands.kedge.dev to its egress socket.
+ *
+ * Every API server that starts, and every fleet server that stops, deletes the APIService, so none
+ * remains after a downgrade.  The fleet servers that serve the API write it again in each round.
+ * Threads: the main thread.  Errors: a failure is logged when it begins. */
+#ifndef SHIM_APP_FLEET_COMMAND_REGISTRATION_H
+#define SHIM_APP_FLEET_COMMAND_REGISTRATION_H
+
+#include "shim/app/twin/apiserver.h"
+
+struct command_registration {
+	bool is_failing;
+};
+
+/* Writes only an object that is missing or has been changed. */
+void command_registration_update(struct command_registration *registration,
+				 const struct apiserver *server);
+/* For a process that is about to exit; it shortens the client's timeouts. */
+void command_registration_delete(struct etcd_client *etcd);
+
+#endif
