@@ -19,15 +19,16 @@ static bool load_files(SSL_CTX *context, const struct https_client *client)
 }
 
 /* With HTTP/1.0, the response is not chunked, and ends with the connection. */
-static int exchange(SSL *tls, const char *method, const char *target, struct bytes json,
-		    struct buffer *response)
+static int exchange(SSL *tls, const struct https_client *client, const char *target,
+		    struct bytes json, struct buffer *response)
 {
+	const char *method = client->method ? client->method : json.size ? "POST" : "GET";
 	char text[HEAD_BYTES], status[sizeof("HTTP/1.0 200")] = "";
 	int size = snprintf(text, sizeof(text),
-			    "%s %s HTTP/1.0\r\nHost: localhost\r\nUser-Agent: kedge\r\n"
+			    "%s %s HTTP/1.0\r\nHost: localhost\r\nUser-Agent: %s\r\n"
 			    "Content-Type: application/%s\r\nContent-Length: %zu\r\n\r\n",
-			    method, target, strcmp(method, "PATCH") ? "json" : "apply-patch+yaml",
-			    json.size);
+			    method, target, client->user_agent ? client->user_agent : "kedge",
+			    strcmp(method, "PATCH") ? "json" : "apply-patch+yaml", json.size);
 
 	if (size >= HEAD_BYTES || SSL_connect(tls) != 1 || SSL_write(tls, text, size) != size)
 		return 0;
@@ -55,7 +56,6 @@ int https_request(const struct https_client *client, const char *target, struct 
 		  struct buffer *response, const char **ret_why)
 {
 	int fd = connect_tcp(client->address, client->wait_ms, ret_why), status;
-	const char *method = client->method ? client->method : json.size ? "POST" : "GET";
 	SSL_CTX *context;
 	SSL *tls;
 
@@ -67,7 +67,7 @@ int https_request(const struct https_client *client, const char *target, struct 
 	if (client->before_handshake)
 		client->before_handshake();
 	status =
-		tls && SSL_set_fd(tls, fd) == 1 ? exchange(tls, method, target, json, response) : 0;
+		tls && SSL_set_fd(tls, fd) == 1 ? exchange(tls, client, target, json, response) : 0;
 	if (!status)
 		*ret_why = explain(tls);
 	SSL_free(tls);

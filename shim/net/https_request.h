@@ -16,7 +16,8 @@ struct https_client {
 	int wait_ms; /* for the connection, and for each read or write */
 	/* If set, runs after the files are loaded and before any data is exchanged. */
 	void (*before_handshake)(void);
-	const char *method; /* or NULL; PATCH is a server-side apply of Kubernetes */
+	const char *method;	/* or NULL; PATCH is a server-side apply of Kubernetes */
+	const char *user_agent; /* NULL: "kedge" */
 };
 
 /* The default method is POST, or GET if `json` is empty.  Returns the HTTP status, or 0 and a

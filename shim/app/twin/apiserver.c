@@ -311,6 +311,7 @@ static int start_audit(struct apiserver *server, const struct apiserver_settings
 {
 	server->audit = (struct apiserver_audit){
 		.site = settings->is_twin ? settings->name : NULL,
+		.own_agent = server->port.user_agent,
 		.dir = server->is_service ? server->files.dir : NULL,
 		.hub_data_dir = settings->hub_data_dir,
 	};

@@ -48,9 +48,8 @@ static void append(char field[FIELD_BYTES], const char *separator, const char *t
 		snprintf(field + size, FIELD_BYTES - size, "%s%s", size ? separator : "", text);
 }
 
-/* The fleet's validation and GitOps tools make many dry runs.  Only the certain ones count: the
- * body of a deletion overrides its query, a subresource may ignore the query, and Go discards a
- * query with very many parameters. */
+/* GitOps tools make many dry runs.  Only the certain ones count: the body of a deletion overrides
+ * its query, a subresource may ignore the query, and Go discards one with very many parameters. */
 static bool is_dry_run(const json_t *event, const char *query)
 {
 	char parameters[FIELD_BYTES];
@@ -90,7 +89,8 @@ static void record(const struct apiserver_audit *audit, const json_t *event)
 		.detail = detail,
 	};
 
-	if (!entry.verb[0] || is_dry_run(event, query))
+	if (!entry.verb[0] || object_json_is(event, "userAgent", audit->own_agent) ||
+	    is_dry_run(event, query))
 		return;
 	name_object(object_json_at(event, "objectRef"), object);
 	entry.object = bytes_of_string(object);

@@ -19,6 +19,7 @@ struct apiserver_audit {
 	/* The caller sets these.  Without --audit-log-path, entries go to the first directory that
 	 * is not NULL, or else nowhere. */
 	const char *site;	  /* NULL: the fleet */
+	const char *own_agent;	  /* the User-Agent of requests that are not recorded */
 	const char *dir;	  /* for audit.log */
 	const char *hub_data_dir; /* for the hub's audit trail */
 

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <netdb.h>
+#include <openssl/rand.h>
 #include <unistd.h>
 
 static struct addrinfo *resolve(const char *address, uint16_t port)
@@ -82,10 +83,14 @@ int apiserver_port_open(struct apiserver_port *port, const struct invocation *ca
 {
 	const char *bind_address = invocation_text(call, "--bind-address");
 	struct addrinfo *address;
+	unsigned long long mark;
 	int status = apiserver_port_parse(port, call);
 
 	if (status)
 		return status;
+	if (RAND_bytes((unsigned char *)&mark, sizeof(mark)) != 1)
+		return verb_cannot("no random numbers are available", "start the API server");
+	snprintf(port->user_agent, sizeof(port->user_agent), "kedge/%llx", mark);
 	if (bind_address && !invocation_has(call, "--address"))
 		return verb_usage_error(call, "--bind-address needs --address.");
 	if (!bind_address)

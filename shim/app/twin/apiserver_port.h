@@ -17,6 +17,8 @@ struct apiserver_port {
 	char host[URL_HOST_BYTES]; /* that clients use */
 	char url[URL_HOST_BYTES + 32];
 	char bind_address[INET6_ADDRSTRLEN];
+	/* Marks this process's requests for the audit log.  Clients cannot guess it. */
+	char user_agent[32];
 	uint16_t number;
 	int fd; /* bound, but not listening; 0: none */
 };

@@ -18,6 +18,7 @@ int apiserver_request(const struct apiserver_port *port, const struct apiserver_
 		.key_file = apiserver_files_path(files, APISERVER_ADMIN ".key", key),
 		.wait_ms = ANSWER_WAIT_MS,
 		.method = call->method,
+		.user_agent = port->user_agent,
 	};
 	const char *why;
 

@@ -45,7 +45,7 @@ has_entry() { entries "$1" | grep -xE -- "$2" || { entries "$1" && false; }; }
 records() { within 20 has_entry "$@"; } # FILE PATTERN
 create_shop() { "$@" apply -f - <<<'{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}' >/dev/null; }
 request() { # PATH CURL_FLAGS...: as ann at the fleet
-	curl -sS --cacert fleet/pki/ca.crt -H "Authorization: Bearer $ann" -H 'Content-Type: application/json' \
+	curl -sS -A kedge --cacert fleet/pki/ca.crt -H "Authorization: Bearer $ann" -H 'Content-Type: application/json' \
 		"https://127.0.0.1:$fleet_port/api/v1/namespaces/shop/$1" "${@:2}"
 }
 
@@ -66,6 +66,7 @@ check_sign_on() {
 
 check_audit() {
 	local who=oidc:ann@example.com
+	check "kedge has written its roles" eventually fleet get clusterrole kedge:viewer
 	fleet -n shop create role support --verb '*' --resource configmaps >/dev/null
 	fleet -n shop create rolebinding support --role support --group oidc:support >/dev/null
 	check "a group gets rights" eventually as "$ann" fleet get configmaps
