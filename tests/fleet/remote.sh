@@ -9,6 +9,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=tests/fleet/lib.sh
 . "$root/tests/fleet/lib.sh"
 old=$("$root/tests/upgrade/build.sh" 0.5.0) || exit $?
+HELM=${HELM:-$("$root/tests/fleet/clients/build.sh" helm)/helm} || exit $?
+export HELM_CACHE_HOME=$work/helm HELM_CONFIG_HOME=$work/helm HELM_DATA_HOME=$work/helm
 pki=$work/fleet/pki
 api=/apis/commands.kedge.dev/v1alpha1/placements
 api_service=v1alpha1.commands.kedge.dev
@@ -50,6 +52,11 @@ request() { # USER PATH [FLAGS...]: prints the HTTP status
 
 change() { fleet -n shop patch configmap prices -p "{\"data\": {\"tea\": \"$((version += 1))\"}}"; }
 release() { change && placement_reaches shop NeedsApproval; }
+
+helm_works() { # CONTEXT
+	[ -d "$work/chart" ] || "$HELM" create "$work/chart"
+	"$HELM" --kubeconfig "$work/admin.conf" --kube-context "$1" upgrade --install app "$work/chart"
+}
 
 second_start() { # PROGRAM
 	background second "$1" fleet serve --dir "$work/second-pki" --address "127.0.0.1:$second_port" \
@@ -174,7 +181,8 @@ case_load() {
 	done
 	check "a user's fifth command is refused" within 15 grep -q 429 "$work/waiting"
 	check "another user waits and gives up" ends_with 28 000 request admin "$api/shop/reset?site=canceled" -X POST --max-time 3
-	check "the API server has noticed" eventually has_line "$pki/audit.log" '.user == "admin" and (.object | endswith("/reset")) and (.result | startswith("409") | not)'
+	check "the API server has noticed" eventually has_line "$pki/audit.log" \
+		'.user == "admin" and (.object | endswith("/reset")) and (.result | startswith("409") | not)'
 	kill -CONT "$(cat "$work/$store/kedge.pid")"
 	wait "${pids[@]}"
 	check "a later command is executed" ends_with 1 'no such site' as admin reset shop --site later
@@ -209,7 +217,9 @@ case_downgrade() {
 	check "0.5.0 tries to mark the API unavailable" eventually grep -q "$api_service.*Always" "$work/second/log"
 	before=$(api_service_field .metadata.resourceVersion)
 	check "commands work beside 0.5.0" as vera status shop
-	check "0.5.0 refuses them" ends_with 1 'Upgrade it' as ann approve shop --context second
+	check "0.5.0 refuses them" ends_with 1 'newer than 0.5.0' as ann approve shop --context second
+	check "Helm works at the new server" helm_works first
+	check "Helm works at the old server" helm_works second
 	check "the commands of 0.5.0 work" "$old" fleet status shop
 	check "the servers do not overwrite the APIService" prints "$before" api_service_field .metadata.resourceVersion
 	fleet_serve_stop
@@ -221,10 +231,12 @@ case_downgrade() {
 	kedge=$old fleet_serve_start
 	check "0.5.0 removes it after a crash" eventually is_unregistered first
 	check "discovery is complete" eventually fleet api-resources
+	check "Helm works after the downgrade" helm_works first
 	check "the command names the cause" ends_with 1 'newer than 0.5.0' as vera status
 	check "0.5.0 does not warn about the Service" omits kedge-commands placement_field shop .warning
 }
 
+mkdir "$work/fleet"
 "$old" fleet init --dir "$pki" --address "127.0.0.1:$fleet_port" >/dev/null || die "0.5.0 creates no directory"
 cp -r "$pki" "$work/second-pki"
 add_user vera viewers

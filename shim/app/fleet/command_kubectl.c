@@ -3,7 +3,6 @@
 
 #include "shim/app/fleet/command_route.h"
 #include "shim/app/twin/child.h"
-#include "shim/app/twin/egress_connection.h"
 #include "shim/base/stream.h"
 #include "sync/fleet/commands.h"
 
@@ -141,15 +140,16 @@ static void explain(const struct kubectl_run *run, char *problem)
 			    "is the fleet's, and that kedge fleet serve is newer than 0.5.0");
 	else if (is_refused(run) || has_reason(run, "TooManyRequests"))
 		message_set(problem, "%s", strchr(run->error, ':') + 2);
-	else if (strstr(run->error, EGRESS_BLOCKED))
-		message_set(problem,
-			    "this fleet server does not accept remote commands. Upgrade it");
 	else
-		message_set(problem, "%.400s%s",
-			    run->error[0] ? run->error : "kubectl has returned no result",
-			    strcmp(run->call->command, "fleet status") != 0
-				    ? ". Check kedge fleet status before you try again"
-				    : "");
+		message_set(
+			problem, "%.350s%s%s",
+			run->error[0] ? run->error : "kubectl has returned no result",
+			has_reason(run, "ServiceUnavailable")
+				? ". The fleet server must reach its store, and be newer than 0.5.0"
+				: "",
+			strcmp(run->call->command, "fleet status") != 0
+				? ". Check kedge fleet status before you try again"
+				: "");
 }
 
 struct command_result command_kubectl(const struct invocation *call, int64_t outage_ms)
