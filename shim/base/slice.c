@@ -1,6 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/base/slice.h"
 
+#include <ctype.h>
+
+size_t slice_find_any(struct bytes text, const char *characters)
+{
+	size_t at = 0;
+
+	while (at < text.size && !(text.data[at] && strchr(characters, text.data[at])))
+		at++;
+	return at;
+}
+
+struct bytes slice_trim(struct bytes text)
+{
+	while (text.size && isspace(text.data[0]))
+		text = bytes_of(text.data + 1, text.size - 1);
+	while (text.size && isspace(text.data[text.size - 1]))
+		text.size--;
+	return text;
+}
+
 bool slice_join(struct arena *arena, const struct bytes *parts, size_t count,
 		struct bytes *ret_text)
 {

@@ -42,6 +42,11 @@ static inline bool slice_skip(struct bytes *text, const char *prefix)
 	return true;
 }
 
+/* Returns the position of the first of these characters, or the size if the text has none. */
+size_t slice_find_any(struct bytes text, const char *characters);
+/* Removes the white space around the text. */
+struct bytes slice_trim(struct bytes text);
+
 /* Concatenates the parts in the arena.  Returns false if memory runs out. */
 bool slice_join(struct arena *arena, const struct bytes *parts, size_t count,
 		struct bytes *ret_text);

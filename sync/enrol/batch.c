@@ -72,7 +72,7 @@ enum err enrol_batch_parse(struct bytes text, struct enrol_batch *batch,
 		return problem_no_memory(problem);
 	for (size_t number = 1; !e && line_next(&text, &line); number++) {
 		slice_skip(&line, "\xef\xbb\xbf");
-		line = text_trim(slice_until(line, '#'));
+		line = slice_trim(slice_until(line, '#'));
 		if (line.size)
 			e = add_line(batch, line, number, problem);
 	}

@@ -95,7 +95,7 @@ bool machine_name_convert(enum name_source source, struct bytes text, struct mac
 	char room[RAW_BYTES] = "";
 	struct bytes converted;
 
-	text = text_trim(text);
+	text = slice_trim(text);
 	if (source == NAME_FROM_HOSTNAME)
 		text = slice_until(text, '.');
 	converted = source == NAME_FROM_MAC ? convert_mac(text, room)

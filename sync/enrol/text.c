@@ -4,26 +4,16 @@
 #include "shim/base/slice.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <stdio.h>
 #include <time.h>
 
 #define HEX_BYTES_MAX 32 /* keys and digests */
 
-struct bytes text_trim(struct bytes text)
-{
-	while (text.size && isspace(text.data[0]))
-		text = bytes_of(text.data + 1, text.size - 1);
-	while (text.size && isspace(text.data[text.size - 1]))
-		text.size--;
-	return text;
-}
-
 bool line_next(struct bytes *text, struct bytes *ret_line)
 {
 	if (!text->size)
 		return false;
-	*ret_line = text_trim(slice_cut(text, '\n'));
+	*ret_line = slice_trim(slice_cut(text, '\n'));
 	return true;
 }
 
@@ -33,8 +23,8 @@ bool line_split(struct bytes line, struct bytes *ret_name, struct bytes *ret_val
 
 	if (!name.size || name.size == line.size)
 		return false;
-	*ret_name = text_trim(name);
-	*ret_value = text_trim(value);
+	*ret_name = slice_trim(name);
+	*ret_value = slice_trim(value);
 	return true;
 }
 

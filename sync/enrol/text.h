@@ -11,7 +11,6 @@
 
 #define TIME_TEXT_BYTES 32
 
-struct bytes text_trim(struct bytes text); /* without white space around it */
 /* Cuts the next line off, without its newline and the white space around it; false at the end. */
 bool line_next(struct bytes *text, struct bytes *ret_line);
 /* Cuts a line at its first colon. */

@@ -5,6 +5,7 @@
 #include "shim/base/base64.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/pasted.h"
+#include "shim/base/slice.h"
 #include "sync/enrol/certificate.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/message.h"
@@ -119,7 +120,7 @@ enum err token_parse(struct bytes text, struct token *ret_token, char problem[EN
 	if (found == PASTED_WHOLE)
 		e = take_whole(buffer_bytes(&whole), ret_token, problem);
 	else if (found == PASTED_OTHER)
-		e = refuse(text_trim(text), problem);
+		e = refuse(slice_trim(text), problem);
 	else
 		e = problem_say(problem, ERR_MALFORMED,
 				"the token is incomplete or altered" TOKEN_WORDS);
