@@ -156,6 +156,30 @@ put
 ok "gRPC has no such names" has_data
 stop
 
+# Files that were meant as drop-ins are named, and backups are not.
+mkdir -p near/kedge{,.yaml,.yml}.d
+printf '%s\n' "data-dir: $work/near/data" {listen,advertise}"-client-urls: $url" >near/kedge.yaml
+missed=(near/kedge.yaml.d/{a.yml,b.YAML,c.yaml.txt,'d.yaml ',e.conf,90-local} near/kedge{,.yml}.d/f.yaml)
+for file in "${missed[@]}" near/kedge.yaml.d/{README,ca.crt,90-a~,.a.yaml.swp,'#a.yaml#',.#a.yml} \
+	near/kedge.yaml.d/50-a.y{a,}ml{'~',.bak,.orig,.dpkg-old,.ucf-dist,.rpmnew,.disabled}; do
+	echo 'log-level: invalid' >"$file"
+done
+echo 'name: linked' >near/kedge.yaml.d/linked.yml
+ln -s linked.yml near/kedge.yaml.d/linked.yaml
+warns_of_missed() { diff <(jq -r '(.findings[]? // .).where // empty | select(startswith("near/"))' "$1" | sort) \
+	<(printf '%s\n' "${missed[@]}" | sort); }
+"$kedge" config check near/kedge.yaml --output json >near/check
+ok "misnamed drop-ins are not read" [ $? = 0 ]
+ok "the check names them" warns_of_missed near/check
+"$kedge" doctor near/kedge.yaml --output json >near/doctor
+ok "the doctor names them" warns_of_missed near/doctor
+start "$work/near/data" --config-file near/kedge.yaml
+ok "the server names them" warns_of_missed log
+touch near/kedge.yaml.d/later.yml
+kill -HUP "$pid"
+ok "a reload names a new one" until_true 60 grep -q later.yml log
+stop
+
 # allowed-cn is in etcd's file alone
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ca.key -out ca.crt -subj /CN=ca -days 9 2>/dev/null
 for name in server apiserver stranger; do

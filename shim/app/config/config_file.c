@@ -10,9 +10,13 @@
 #include "shim/base/yaml_text.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+
+#define PATTERN_BYTES (2 * PATH_MAX + 16)
 
 static bool cannot_read(const char *path, int error, struct findings *findings)
 {
@@ -68,24 +72,97 @@ static bool read_planned(struct config *config, struct planned_file *planned,
 	return ok;
 }
 
+static void make_pattern(struct bytes path, const char *suffix, char pattern[PATTERN_BYTES])
+{
+	size_t size = 0;
+
+	for (size_t i = 0; i < path.size && i < PATH_MAX; i++) {
+		if (strchr("*?[\\", path.data[i]))
+			pattern[size++] = '\\';
+		pattern[size++] = (char)path.data[i];
+	}
+	snprintf(pattern + size, PATTERN_BYTES - size, "%s", suffix);
+}
+
+/* Backups and disabled files, such as a.yaml~ and a.yaml.dpkg-old, match none of the patterns. */
+static bool looks_like_settings(const char *name)
+{
+	static const char *const patterns[] = {
+		"*[.,_-]yaml", "*.yml",	 "*.y*ml[ .\r]", "*.y*ml.txt", "*.yam",
+		"*.yalm",      "*.ymal", "*.conf",	 "*.cfg",      "*.json",
+	};
+
+	for (size_t i = 0; i < sizeof(patterns) / sizeof(*patterns); i++)
+		if (!fnmatch(patterns[i], name, FNM_CASEFOLD))
+			return true;
+	return !fnmatch("[0-9]*-*", name, 0) && !strpbrk(name, ".~");
+}
+
+static bool is_drop_in(const struct config *config, const struct stat *file)
+{
+	struct stat other;
+
+	for (size_t i = 0; i < config->drop_ins.gl_pathc; i++)
+		if (!stat(config->drop_ins.gl_pathv[i], &other) && other.st_dev == file->st_dev &&
+		    other.st_ino == file->st_ino)
+			return true;
+	return false;
+}
+
+/* These files are not read, because an upgrade would then activate forgotten settings. */
+static void warn_of_unread(const struct config *config, const char *pattern,
+			   struct findings *findings)
+{
+	char remedy[PATH_MAX + 80];
+	glob_t found = {0};
+	struct stat file;
+
+	snprintf(remedy, sizeof(remedy),
+		 "rename it to %s.d/NAME.yaml, or append .disabled to its name", config->file);
+	glob(pattern, 0, NULL, &found);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		const char *path = found.gl_pathv[i];
+
+		if (looks_like_settings(strrchr(path, '/') + 1) && !stat(path, &file) &&
+		    S_ISREG(file.st_mode) && !is_drop_in(config, &file))
+			findings_report(findings,
+					&(struct finding){.level = FINDING_WARNING,
+							  .where = path,
+							  .mend = remedy},
+					"this file is ignored, because its path is not that of a "
+					"drop-in file");
+	}
+	globfree(&found);
+}
+
+/* For kedge.yaml, this searches kedge.yaml.d, kedge.yml.d and kedge.d. */
+static void warn_of_near_misses(const struct config *config, struct findings *findings)
+{
+	const bool is_yaml = !fnmatch("*.yaml", config->file, 0);
+	static const char *const suffixes[] = {".d/*", ".yaml.d/*", ".yml.d/*"};
+	struct bytes stem = bytes_of_string(config->file);
+	char pattern[PATTERN_BYTES];
+
+	stem.size -= is_yaml ? strlen(".yaml") : 0;
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(*suffixes); i++) {
+		make_pattern(stem, suffixes[i], pattern);
+		warn_of_unread(config, pattern, findings);
+	}
+}
+
 /* Reads FILE.d/NAME.yaml in the order of the names. */
 static bool read_drop_ins(struct config *config, struct planned_file planned,
 			  struct findings *findings)
 {
-	char pattern[2 * PATH_MAX + 16];
-	size_t size = 0;
+	char pattern[PATTERN_BYTES];
 	bool ok = true;
 	int result;
 
-	for (size_t i = 0; config->file[i] && i < PATH_MAX; i++) {
-		if (strchr("*?[\\", config->file[i]))
-			pattern[size++] = '\\';
-		pattern[size++] = config->file[i];
-	}
-	snprintf(pattern + size, sizeof(pattern) - size, ".d/*.yaml");
+	make_pattern(bytes_of_string(config->file), ".d/*.yaml", pattern);
 	result = glob(pattern, 0, is_fatal, &config->drop_ins);
 	if (result && result != GLOB_NOMATCH)
 		return cannot_read(pattern, errno, findings);
+	warn_of_near_misses(config, findings);
 	for (size_t i = 0; ok && i < config->drop_ins.gl_pathc; i++) {
 		const int order =
 			planned.path ? strcmp(config->drop_ins.gl_pathv[i], planned.path) : -1;

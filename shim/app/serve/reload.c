@@ -91,6 +91,7 @@ void program_reload(struct program *program)
 		return;
 	if (config_load(&fresh, program->arg_count, program->args, environ, &findings)) {
 		take_log_level(program, &fresh);
+		config_say_warnings(&fresh, &findings);
 		take_pod_access(program, &fresh);
 		name_the_rest(&program->config, &fresh);
 		if (program->sync)
