@@ -85,6 +85,8 @@ outputs:
         pod-access-problem: Why pod access cannot work, and the remedy
       fields at a hub:
         sync-listen: The address on which the hub accepts sites
+        twin-store: >-
+          How commands reach the store that has the twins: `endpoints`, and with TLS the paths `cacert`, `cert` and `key`
         hub: At a hub on etcd, the hub's name
         etcd: At a hub on etcd, `good` (healthy), `not asked yet`, or the error
         complete: >-
@@ -413,7 +415,7 @@ outputs:
           `name`, `token`, `validSeconds`
         kedge site add --from: >-
           `token`, `validSeconds`, `name-from`, and the names that were `added`, `reissued` (moved from an earlier batch
-          token) or `skipped`
+          token) or `skipped`; `labels`, the keys of the labels that were set
         kedge site remove --unused: >-
           `unused`, the names
         kedge image prepare: >-

@@ -163,9 +163,13 @@ test_deletions() {
 parts=(first_delivery local_changes disconnected_site halt_and_rollback deletions)
 [ "${1:-}" != --short ] || parts=(first_delivery local_changes deletions)
 fleet_hub_start
+printf 'Host name;Type;Ring\r\nberlin;shop;canary\r\n' |
+	"$kedge" site add --from - --data-dir "$work/hub/data" --address 127.0.0.1:1 >"$work/batch" 2>&1 ||
+	die "the spreadsheet is refused: $(cat "$work/batch")"
 fleet_site_start berlin
 fleet_serve_start
-fleet_label_site berlin type=shop ring=canary
+check "the Site has the spreadsheet's labels" eventually prints InSync \
+	fleet get sites -l type=shop,ring=canary -o 'jsonpath={.items[*].status.state}'
 for part in "${parts[@]}"; do
 	say "$part"
 	"test_$part"

@@ -125,7 +125,7 @@ static const char *config_file(const struct invocation *call)
 	return !access(SERVICE_CONFIG_FILE, F_OK) || errno == EACCES ? SERVICE_CONFIG_FILE : NULL;
 }
 
-static int find_access(struct hub_client *hub, const struct invocation *call)
+static void use_credential_flags(struct hub_client *hub, const struct invocation *call)
 {
 	const struct {
 		const char *flag;
@@ -138,10 +138,19 @@ static int find_access(struct hub_client *hub, const struct invocation *call)
 		{"--user", "ETCDCTL_USER", &hub->access.user},
 		{"--password", "ETCDCTL_PASSWORD", &hub->access.password},
 	};
+
+	for (size_t i = 0; i < sizeof(settings) / sizeof(*settings); i++)
+		if (invocation_has(call, settings[i].flag))
+			*settings[i].value = invocation_text(call, settings[i].flag);
+		else if (!hub->config_file && !*settings[i].value)
+			*settings[i].value = variable(settings[i].variable);
+}
+
+static int find_endpoints(struct hub_client *hub, const struct invocation *call)
+{
 	const char *path = config_file(call), *endpoints = variable("ETCDCTL_ENDPOINTS");
 	int status = EXIT_OK;
 
-	hub->access.endpoints = hub->endpoints;
 	hub->config_file = path;
 	if (path)
 		status = use_config(hub, path);
@@ -150,26 +159,18 @@ static int find_access(struct hub_client *hub, const struct invocation *call)
 	else
 		snprintf(hub->endpoints, sizeof(hub->endpoints), "%s",
 			 endpoints ? endpoints : DEFAULT_ENDPOINT);
-	for (size_t i = 0; i < sizeof(settings) / sizeof(*settings); i++)
-		if (invocation_has(call, settings[i].flag))
-			*settings[i].value = invocation_text(call, settings[i].flag);
-		else if (!path)
-			*settings[i].value = variable(settings[i].variable);
 	return status;
 }
 
 /* --- the connection --------------------------------------------------------------------------- */
 
-int hub_client_open(struct hub_client *hub, const struct invocation *call)
+static int connect_client(struct hub_client *hub, const struct invocation *call)
 {
 	char problem[STORE_PROBLEM_BYTES];
 	int64_t count;
-	int status;
 
-	memset(hub, 0, sizeof(*hub));
-	status = find_access(hub, call);
-	if (status)
-		return status;
+	hub->access.endpoints = hub->endpoints;
+	use_credential_flags(hub, call);
 	/* No site has this name, so the answer is cheap. Every user of the twins may read it. */
 	if (!etcd_client_new(&hub->access, &hub->etcd, problem) &&
 	    !keys_count(hub->etcd, TWINS_PREFIX "-/", &hub->revision, &count, problem))
@@ -177,6 +178,64 @@ int hub_client_open(struct hub_client *hub, const struct invocation *call)
 	plain_line(stderr, "kedge: cannot connect to the hub: %s", problem);
 	hub_client_close(hub);
 	return EXIT_FAILED;
+}
+
+int hub_client_open(struct hub_client *hub, const struct invocation *call)
+{
+	int status;
+
+	memset(hub, 0, sizeof(*hub));
+	status = find_endpoints(hub, call);
+	return status ? status : connect_client(hub, call);
+}
+
+static void describe_file(struct out *status, const char *name, const char *path)
+{
+	char directory[PATH_MAX];
+
+	if (path && path[0] != '/' && getcwd(directory, sizeof(directory)))
+		out_format(status, name, "%s/%s", directory, path);
+	else if (path)
+		out_format(status, name, "%s", path);
+}
+
+void hub_client_describe(const struct config *config, struct out *status)
+{
+	struct hub_client hub = {0};
+
+	if (config->sync_etcd[0])
+		use_etcd(&hub, config);
+	else if (!use_client_port(&hub, config))
+		return;
+	out_begin(status, "twin-store");
+	out_bytes(status, "endpoints", bytes_of_string(hub.endpoints));
+	describe_file(status, "cacert", hub.access.ca_file);
+	describe_file(status, "cert", hub.access.certificate_file);
+	describe_file(status, "key", hub.access.key_file);
+	out_end(status);
+}
+
+int hub_client_open_described(struct hub_client *hub, const struct invocation *call,
+			      const json_t *status)
+{
+	const char *endpoints = "", *ca = "", *certificate = "", *key = "";
+
+	if (invocation_has(call, "--endpoints"))
+		return hub_client_open(hub, call);
+	memset(hub, 0, sizeof(*hub));
+	if (json_unpack(json_object_get(status, "twin-store"), "{ss s?s s?s s?s}", "endpoints",
+			&endpoints, "cacert", &ca, "cert", &certificate, "key", &key)) {
+		plain_line(stderr,
+			   "kedge: cannot connect to the hub: no hub of this version answers in "
+			   "%s. Start or restart it, or specify --endpoints.",
+			   call->location.data_dir);
+		return EXIT_FAILED;
+	}
+	snprintf(hub->endpoints, sizeof(hub->endpoints), "%s", endpoints);
+	hub->access.ca_file = keep_path(hub->ca_file, ca, "");
+	hub->access.certificate_file = keep_path(hub->certificate_file, certificate, "");
+	hub->access.key_file = keep_path(hub->key_file, key, "");
+	return connect_client(hub, call);
 }
 
 void hub_client_close(struct hub_client *hub)

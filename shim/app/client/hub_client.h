@@ -18,6 +18,7 @@
 #define SHIM_APP_CLIENT_HUB_CLIENT_H
 
 #include "shim/app/cli/invocation.h"
+#include "shim/app/config/config.h"
 #include "sync/etcd/client.h"
 
 #define TWINS_PREFIX "/sites/"	     /* a twin's keys begin with /sites/NAME/ */
@@ -40,5 +41,12 @@ struct hub_client {
  * After a failure, there is nothing to close. */
 int hub_client_open(struct hub_client *hub, const struct invocation *call);
 void hub_client_close(struct hub_client *hub);
+
+/* A command that acts on a data directory must use the store of that hub, whatever the defaults
+ * above are.  The hub describes its store in its status, and the command connects with that
+ * description, which may be NULL.  Flags replace its parts. */
+void hub_client_describe(const struct config *config, struct out *status);
+int hub_client_open_described(struct hub_client *hub, const struct invocation *call,
+			      const json_t *status);
 
 #endif

@@ -47,6 +47,7 @@ enum command_trait {
 	CONNECTS_TO_HUB = 1 << 6,    /* etcdctl's flags; see shim/app/client/hub_client.h */
 	RUNS_PROGRAM = 1 << 7,	     /* the words after the argument and "--" are a command line */
 	LIKE_KUBECTL = 1 << 8,	     /* several arguments, -nVALUE, and an --output of its own */
+	LOGS_IN_TO_HUB = 1 << 9,     /* only the credentials of CONNECTS_TO_HUB */
 };
 
 struct command {

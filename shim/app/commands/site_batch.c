@@ -3,6 +3,8 @@
 
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/verb.h"
+#include "shim/app/commands/server_status.h"
+#include "shim/app/fleet/site_objects.h"
 #include "shim/base/exit.h"
 #include "shim/base/input.h"
 #include "shim/base/small_file.h"
@@ -10,7 +12,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define LIST_BYTES_MAX MIB /* BATCH_NAMES_MAX lines with domains and comments */
+#define LIST_BYTES_MAX (8 * MIB) /* BATCH_NAMES_MAX rows of a wide spreadsheet */
 #define NAMES_SHOWN_MAX 5	 /* in text; JSON has all */
 
 int site_batch_read(const struct invocation *call, struct enrol_batch *batch)
@@ -21,6 +23,7 @@ int site_batch_read(const struct invocation *call, struct enrol_batch *batch)
 	int fd = strcmp(path, "-") != 0 ? input_open(path, INPUT_WAIT_MS) : dup(STDIN_FILENO);
 	int error = small_file_take(fd, &text), status = EXIT_OK;
 
+	batch->label_columns = invocation_text(call, "--labels");
 	batch->name_from =
 		name_source_parse(invocation_text(call, "--name-from"), NAME_FROM_HOSTNAME);
 	if (error || enrol_batch_parse(buffer_bytes(&text), batch, problem))
@@ -54,8 +57,8 @@ static void print_names(FILE *to, const char *title, const struct enrol_batch *b
 	fputs(shown < count ? ", ...\n" : "\n", to);
 }
 
-int site_batch_print_token(const struct invocation *call, const struct enrol_invitation *invitation,
-			   struct bytes token, const char *valid)
+static int print_token(const struct invocation *call, const struct enrol_invitation *invitation,
+		       struct bytes token, const char *valid)
 {
 	const struct enrol_batch *batch = invitation->batch;
 	struct out out;
@@ -65,6 +68,7 @@ int site_batch_print_token(const struct invocation *call, const struct enrol_inv
 		put_names(&out, "added", batch, BATCH_ADDED);
 		put_names(&out, "reissued", batch, BATCH_REISSUED);
 		put_names(&out, "skipped", batch, BATCH_SKIPPED);
+		out_json(&out, "labels", json_incref(batch->label_keys));
 		out_format(&out, "name-from", "%s", name_source_word(batch->name_from));
 		out_number(&out, "validSeconds", invitation->valid_s);
 		out_bytes(&out, "token", token);
@@ -76,12 +80,55 @@ int site_batch_print_token(const struct invocation *call, const struct enrol_inv
 	print_names(stderr, "Their earlier token no longer works", batch, BATCH_REISSUED);
 	print_names(stderr, "Skipped, because they have joined or have their own token", batch,
 		    BATCH_SKIPPED);
+	for (size_t i = 0, count = json_array_size(batch->label_keys); i < count; i++)
+		fprintf(stderr, "%s%s%s", i ? ", " : "Labels: ",
+			json_string_value(json_array_get(batch->label_keys, i)),
+			i + 1 < count ? ""
+				      : "\nA machine that joins receives the Placements that "
+					"select its labels.\n");
 	fprintf(stderr,
 		"This token is valid for %s and works once for each name (--name-from %s).\n"
 		"Save it in the image as " SERVICE_TOKEN_FILE " with mode 0600, and run there:\n\n"
 		"    systemctl enable kedge-join\n    kedge image prepare\n",
 		valid, name_source_word(batch->name_from));
 	return EXIT_OK;
+}
+
+/* A skipped site keeps its labels, so that an old list cannot change what a working site runs. */
+static int write_labels(const struct invocation *call, const struct enrol_batch *batch)
+{
+	json_t *server = server_status_read(&call->location);
+	char problem[STORE_PROBLEM_BYTES];
+	struct hub_client hub;
+	int status = hub_client_open_described(&hub, call, server);
+
+	for (size_t i = 0; !status && i < batch->count; i++) {
+		const char *name = batch->entries[i].name.text;
+
+		if (batch->entries[i].outcome != BATCH_SKIPPED &&
+		    site_objects_label(hub.etcd, name, json_object_get(batch->labels, name),
+				       problem))
+			status = verb_cannot(problem, "label the site %s", name);
+	}
+	hub_client_close(&hub);
+	json_decref(server);
+	return status;
+}
+
+int site_batch_finish(const struct invocation *call, const struct enrol_invitation *invitation,
+		      struct bytes token, const char *valid)
+{
+	struct enrol_batch *batch = invitation->batch;
+
+	if (!json_array_size(batch->label_keys) || !write_labels(call, batch))
+		return print_token(call, invitation, token, valid);
+	json_array_clear(batch->label_keys);
+	print_token(call, invitation, token, valid);
+	fputs("kedge: the sites were added, but their labels are missing. When the hub is "
+	      "reachable, repeat the command and use its new token, or label the sites with "
+	      "kubectl.\n",
+	      stderr);
+	return EXIT_FAILED;
 }
 
 int site_batch_print_removed(const struct invocation *call, const struct enrol_batch *batch)

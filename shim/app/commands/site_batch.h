@@ -10,8 +10,9 @@
 
 /* The caller calls enrol_batch_fini(), also after an error. */
 int site_batch_read(const struct invocation *call, struct enrol_batch *batch);
-int site_batch_print_token(const struct invocation *call, const struct enrol_invitation *invitation,
-			   struct bytes token, const char *valid);
+/* Labels the invited sites, and prints the token even if that fails. */
+int site_batch_finish(const struct invocation *call, const struct enrol_invitation *invitation,
+		      struct bytes token, const char *valid);
 int site_batch_print_removed(const struct invocation *call, const struct enrol_batch *batch);
 
 #endif

@@ -233,7 +233,7 @@ static enum err invite(struct site_task *task)
 	e = enrol_hub_add(task->hub, &invitation, &token, task->problem);
 	if (!e && invitation.batch)
 		task->print_status =
-			site_batch_print_token(call, &invitation, buffer_bytes(&token), valid);
+			site_batch_finish(call, &invitation, buffer_bytes(&token), valid);
 	else if (!e)
 		print_token(task, buffer_bytes(&token), valid, invitation.valid_s);
 	if (!e)
@@ -258,8 +258,8 @@ int site_add_run(const struct invocation *call)
 		return verb_usage_error(call, "the argument NAME is required, or --from FILE.");
 	if (is_batch && call->argument)
 		return verb_usage_error(call, "specify either NAME or --from, not both.");
-	if (!is_batch && invocation_has(call, "--name-from"))
-		return verb_usage_error(call, "--name-from needs --from.");
+	if (!is_batch && (invocation_has(call, "--name-from") || invocation_has(call, "--labels")))
+		return verb_usage_error(call, "--name-from and --labels need --from.");
 	if (is_batch && profile && !strcmp(profile, "shared"))
 		return verb_usage_error(call, "--from cannot be combined with --profile shared.");
 	return run(call, invite, is_batch ? "add the sites in" : "add the site", true);

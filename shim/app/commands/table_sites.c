@@ -39,15 +39,19 @@ const struct command site_commands[] = {
 			" has not joined yet, the new token revokes the previous one.\n"
 			"With --from, the command prints one batch token for a disk image. It "
 			"works once for each name in the list. Sites that have joined or have a "
-			"token of their own are skipped.",
+			"token of their own are skipped. Further columns become labels of the "
+			"fleet's Site objects, which needs a running hub.",
 		.examples = "kedge site add berlin --address hub.example.com:2390\n"
 			    "kedge site add --from serials.txt --name-from serial --valid 2160h",
 		.flags = FLAGS(
 			TOKEN_FLAGS,
 			FLAG("--from", "FILE",
-			     "Add the sites in this file, which has one name on each line. Pass - "
-			     "for standard input.",
+			     "Add the sites in this file, which has one name on each line or is a "
+			     "spreadsheet's CSV export. Pass - for standard input.",
 			     .kind = FLAG_PATH),
+			FLAG("--labels", "COLUMNS",
+			     "The comma-separated headings of the columns in --from that become "
+			     "labels, or none. Default: all except the names."),
 			FLAG("--name-from", NAME_SOURCE_CHOICES,
 			     "What the names in --from are. Each machine reads its own name from "
 			     "this source. Default: hostname.",
@@ -57,8 +61,11 @@ const struct command site_commands[] = {
 			     " replicates under /sites/NAME/. With shared (deprecated), all"
 			     " shared sites form one cluster.",
 			     .kind = FLAG_CHOICE),
-			FLAG("--namespaces", "LIST", NAMESPACES_HELP)),
-		.traits = USES_DATA_DIR | REPORTS,
+			FLAG("--namespaces", "LIST", NAMESPACES_HELP),
+			FLAG("--endpoints", "URLS",
+			     "Where to write the labels: the hub's client URLs, or those of its "
+			     "etcd. Default: the endpoints and certificates of the running hub.")),
+		.traits = USES_DATA_DIR | LOGS_IN_TO_HUB | REPORTS,
 		.run = site_add_run,
 	},
 	{

@@ -96,6 +96,31 @@ static enum err make_site(void *context, const struct kube_birth *birth, struct 
 	return e;
 }
 
+static enum err make_patched(void *patch, const struct kube_birth *birth, struct bytes old,
+			     struct buffer *value)
+{
+	json_t *object =
+		kube_object(old, json_string_value(object_json_at(patch, "metadata.name")), birth);
+	enum err e = kube_print(json_object_update_recursive(object, patch) ? NULL : object, value);
+
+	json_decref(object);
+	return e;
+}
+
+enum err site_objects_label(struct etcd_client *etcd, const char *name, json_t *labels,
+			    char problem[STORE_PROBLEM_BYTES])
+{
+	json_t *patch = json_pack("{ss ss s{ss sO}}", "apiVersion", "kedge.dev/v1alpha1", "kind",
+				  "Site", "metadata", "name", name, "labels", labels);
+	char key[sizeof(OBJECTS) + NAME_BYTES];
+	enum err e;
+
+	snprintf(key, sizeof(key), OBJECTS "%s", name);
+	e = stored_object_update(etcd, key, make_patched, patch, problem);
+	json_decref(patch);
+	return e;
+}
+
 /* --- all objects ------------------------------------------------------------------------------ */
 
 /* Leaves in `states` only the sites whose objects need a write; null stands for an unknown site. */

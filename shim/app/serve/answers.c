@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/serve/answers.h"
 
+#include "shim/app/client/hub_client.h"
 #include "shim/app/pair/divergence_merge.h"
 #include "shim/app/pair/hub_promotion.h"
 #include "shim/app/pair/pair_set.h"
@@ -97,6 +98,8 @@ static void status(struct program *program, const struct control_request *reques
 	out_init(&out);
 	put_store(program, &out);
 	status_put_authentication(program, &out);
+	if (program->config.sync_listen[0] && request->to.form != OUT_TEXT)
+		hub_client_describe(&program->config, &out);
 	if (program->report_pair)
 		program->report_pair(program, request->to.form, &out);
 	if (program->sync) {
