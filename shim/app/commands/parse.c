@@ -150,13 +150,19 @@ static bool check_value(struct parser *parser, const struct command_flag *flag, 
 	case FLAG_PATH:
 		return value[0] || REFUSE(parser, "%s is empty. Specify a path.", flag->name);
 	case FLAG_NUMBER:
+		if (flag->most == INT64_MAX &&
+		    !is_number(flag, value)) /* The command has the limit. */
+			return REFUSE(parser,
+				      "%s must be a whole number of at least %lld, not \"%s\".",
+				      flag->name, (long long)flag->least, value);
 		return is_number(flag, value) ||
 		       REFUSE(parser, "%s must be a whole number from %lld to %lld, not \"%s\".",
 			      flag->name, (long long)flag->least, (long long)flag->most, value);
 	case FLAG_DURATION:
-		return duration_parse(value, &ns) ||
-		       REFUSE(parser, "%s must be a duration such as 30s, 15m or 24h, not \"%s\".",
-			      flag->name, value);
+		return duration_parse(value, &ns) || REFUSE(parser,
+							    "%s must be a duration with the unit "
+							    "s, m or h, such as 5m, not \"%s\".",
+							    flag->name, value);
 	case FLAG_CHOICE:
 		return list_contains(flag->value, value) ||
 		       list_contains(flag->old_values, value) ||

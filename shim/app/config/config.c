@@ -82,13 +82,25 @@ void config_report(const struct config *config, enum config_option option, enum 
 
 /* --- values ----------------------------------------------------------------------------------- */
 
-static const char *const mends[] = {
-	[STRING] = "free some memory",
-	[BOOL] = "use true or false",
-	[INT] = "use an integer",
-	[UINT] = "use an integer from 0 to 4294967295",
-	[DURATION] = "use a duration such as 5s, 10m or 2h",
-};
+#define MEND_BYTES 96
+#define BOOL_MEND "use true or false"
+
+/* The example is the default, because some options accept only a part of their kind's values. */
+static const char *mend_of(const struct option *option, char mend[MEND_BYTES])
+{
+	static const char *const forms[] = {
+		[INT] = "an integer",
+		[UINT] = "an unsigned 32-bit integer",
+		[DURATION] = "a number with the unit ms, s, m or h",
+	};
+	const bool lacks_unit = option->kind == DURATION && !strcmp(option->fallback, "0");
+
+	if (!forms[option->kind])
+		return option->kind == BOOL ? BOOL_MEND : "free some memory";
+	snprintf(mend, MEND_BYTES, "use %s, such as %s", forms[option->kind],
+		 lacks_unit ? "100ms" : option->fallback);
+	return mend;
+}
 
 static bool set_value(struct config *config, const struct option *option, const char *value)
 {
@@ -165,10 +177,11 @@ static void complain_unknown(const struct config *config, const struct written *
 static void warn_of_nanoseconds(const struct config *config, const struct option *option,
 				const struct written *written, struct findings *findings)
 {
+	char mend[MEND_BYTES];
 	int64_t ns;
 
 	if (option->kind == DURATION && int_parse(written->value, 1, NS_PER_MS - 1, &ns))
-		config_warn(config, written, findings, "add a unit, as in 5s, 10m or 2h",
+		config_warn(config, written, findings, mend_of(option, mend),
 			    "%s has no unit and is read as %" PRId64 " nanoseconds", written->value,
 			    ns);
 }
@@ -178,12 +191,13 @@ static void set_option(struct config *config, const struct option *option,
 {
 	struct text_oddity oddity;
 	bool is_odd = text_oddity(written->value, &oddity);
+	char mend[MEND_BYTES];
 
 	config->origins[option - config_options] = written->origin;
 	if (!set_value(config, option, written->value))
 		config_complain(config, written, findings,
-				is_odd ? oddity.mend : mends[option->kind], "invalid value \"%s\"",
-				written->value);
+				is_odd ? oddity.mend : mend_of(option, mend),
+				"invalid value \"%s\"", written->value);
 	else if (is_odd)
 		config_warn(config, written, findings, oddity.mend, "the value %.400s contains %s",
 			    written->value, oddity.what);
@@ -232,7 +246,7 @@ static void set_renamed(struct config *config, const struct config_name *renamed
 		return;
 	}
 	if (renamed->value && !bool_parse(written->value, &is_meant)) {
-		config_complain(config, written, findings, mends[BOOL], "invalid value \"%s\"",
+		config_complain(config, written, findings, BOOL_MEND, "invalid value \"%s\"",
 				written->value);
 		return;
 	}

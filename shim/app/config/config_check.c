@@ -110,6 +110,15 @@ static bool same_place(const struct listen_url *a, const struct listen_url *b)
 		!strcmp(a->host, "0.0.0.0") || !strcmp(b->host, "0.0.0.0"));
 }
 
+/* Each listener needs a port of its own. */
+static const char *const listen_mends[CONFIG_OPTION_COUNT] = {
+	[CONFIG_listen_client_urls] = "use a URL such as http://127.0.0.1:2379",
+	[CONFIG_listen_client_http_urls] = "use a URL such as http://127.0.0.1:2382",
+	[CONFIG_listen_metrics_urls] = "use a URL such as http://127.0.0.1:2381",
+	[CONFIG_listen_admin_urls] = "use a URL such as http://127.0.0.1:2391",
+	[CONFIG_sync_listen] = "use HOST:PORT without a scheme, such as 0.0.0.0:2390 or [::]:2390",
+};
+
 static void add_listen(const struct config *config, enum config_option option, const char *text,
 		       struct listens *listens, struct findings *findings)
 {
@@ -117,15 +126,19 @@ static void add_listen(const struct config *config, enum config_option option, c
 	char problem[512];
 
 	if (url_parse(text, &url, problem, sizeof(problem))) {
-		complain(config, option, findings, "use a URL such as http://127.0.0.1:2379", "%s",
-			 problem);
+		if (option == CONFIG_sync_listen) /* The user did not write this URL. */
+			snprintf(problem, sizeof(problem), "invalid address \"%.200s\"",
+				 config->sync_listen);
+		complain(config, option, findings, listen_mends[option], "%s", problem);
 		return;
 	}
 	for (size_t i = 0; i < listens->count; i++) {
 		if (!same_place(&listens->list[i].url, &url))
 			continue;
 		complain(config, option, findings, "list each address only once",
-			 "%s is already used by %s", text, config_flag(listens->list[i].option));
+			 "%s is already used by %s",
+			 option == CONFIG_sync_listen ? config->sync_listen : text,
+			 config_flag(listens->list[i].option));
 		return;
 	}
 	listens->list[listens->count].url = url;

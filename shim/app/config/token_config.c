@@ -46,7 +46,9 @@ static enum err open_key(char *text, struct jwt **ret_jwt, char *problem, size_t
 
 	if (!is_simple && strcmp(word, "jwt") != 0) {
 		snprintf(problem, problem_bytes,
-			 "--auth-token: unknown token type \"%s\". Use simple or jwt", word);
+			 "--auth-token: unknown token type \"%s\". Use simple or "
+			 "jwt,sign-method=ES256,priv-key=FILE",
+			 word);
 		return ERR_AUTH_BAD_CHANGE;
 	}
 	while ((word = strsep(&rest, ",")))
