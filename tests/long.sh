@@ -85,6 +85,7 @@ part fleet_kinds tests/fleet/kinds.sh
 part fleet_demo tests/fleet/demo.sh
 part fleet_demo_etcd env HUB=etcd tests/fleet/demo.sh
 part hub_many_sites tests/sync/hub/many_sites.sh "${HUB_SITES:-100}"
+part spreadsheets bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests/sync/hub/spreadsheets.py build/kedge'
 part site_pages tests/cli/observe/sites.py build/kedge --long
 part site_pages_browser bash -c 'deploy/deps.sh browser; exec tests/cli/observe/sites_browser.py build/kedge'
 part hub_mirrors tests/sync/hub/mirrors.sh 30

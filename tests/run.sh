@@ -26,6 +26,7 @@ part style tests/tidy/tidy.sh
 part commandline tests/cli/run.sh
 part commands tests/cli/commands.py
 part suggestions tests/cli/suggestions.py
+part error_examples tests/cli/advice.py build/kedge
 part control bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/cli/control.py build/kedge'
 part tables tests/cli/tables.py build/kedge
 part config tests/cli/config.sh
@@ -96,6 +97,7 @@ part hub_namespace_filter tests/sync/hub/cover.sh
 part site_proxies tests/sync/hub/routes.sh
 part grpc_client tests/libraries/grpc_client.py build/kedge settings traces etcd_tls12 fails:no_name fails:tls12
 part batch_join bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub/batch.py build/kedge'
+part spreadsheets tests/sync/hub/spreadsheets.py build/kedge exports headings refusals
 part image_prepare tests/cli/image.py build/kedge
 part hub_cleanup tests/sync/hub/cleanup.sh
 part hub_restored tests/sync/hub/restored.sh

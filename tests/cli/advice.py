@@ -18,14 +18,15 @@ sys.dont_write_bytecode = True
 sys.path[:0] = [str(TOP / "tests/lib"), str(TOP / "deploy/man")]
 import table  # noqa: E402
 from checks import require  # noqa: E402
-from machines import KEDGE, in_namespaces, run_all, start_hub  # noqa: E402
+from machines import KEDGE, Member, in_namespaces, run_all, start_hub  # noqa: E402
 
 BAD = "?!"
 KEY = "/run/key.pem"
 URL = "https://127.0.0.1:2390"
 VALUE = r"[^\s;]*[^\s;,.:]"
-EXAMPLES = [rf"(?:such as|as in|for example|Example:|the default is|one of|: write) ({VALUE}(?:, (?!or |not ){VALUE})*"
-            rf"(?: or {VALUE})?)", rf"\b[Uu]se ({VALUE}(?:, {VALUE})* or {VALUE})$", r", or (?:to (none)|\"(\*)\")",
+EXAMPLES = [rf"(?:such as|as in|for example|Example:|the default is|one of|: write|must be(?= \w+ or )) "
+            rf"({VALUE}(?:, (?!or |not |but ){VALUE})*(?: or {VALUE})?)",
+            rf"\b[Uu]se ({VALUE}(?:, {VALUE})* or {VALUE})$", r", or (?:to (none)|\"(\*)\")",
             r"(?:from|between) (\d\w*) (?:to|and) (\d\w*)"]
 
 # The settings without which an option is not examined.
@@ -42,10 +43,13 @@ COMMAND_NEEDS = {"setup k3s": "--virtual-ip=10.0.0.10 --witness=none --pod-acces
                  "fleet status": "--wait shop", "pair set": "--policy=safe"}
 REQUIRED = {"--address": "10.0.0.1:2390", "--service-cluster-ip-range": "10.96.0.0/24"}
 OWN_DIRECTORY = {"pair create", "pair join", "join", "witness", "import", "export", "repair", "snapshot restore"}
+AT_MEMBER = {"pair set", "pair replace"}
 # Names of things have no examples, and --endpoints has the parser of sync-etcd, but would connect.
-UNTRIED = {"--user", "--password", "--site", "--namespace", "--kind", "--endpoints"}
-MACHINE = """ip address add 10.0.0.1/24 dev lo; ip address add fd00::1/64 dev lo
-mkdir -p /run/systemd/system /var/opt/bin; ln -s /bin/false /var/opt/bin/kube-apiserver"""
+UNTRIED = {"--user", "--password", "--site", "--namespace", "--kind", "--context", "--endpoints"}
+APISERVER = "/var/opt/bin/kube-apiserver"  # It only prints the version in the example of --emulated-version.
+MACHINE = f"""ip address add 10.0.0.1/24 dev lo; ip address add fd00::1/64 dev lo
+mkdir -p /run/systemd/system /var/opt/bin
+printf '#!/bin/sh\\n[ "$1" = --version ] && echo Kubernetes v1.34.0' >{APISERVER}; chmod +x {APISERVER}"""
 
 
 def examples_in(message):
@@ -67,7 +71,8 @@ def error_of(words):
             stderr=subprocess.STDOUT) as process:
         output = ""
         for line in process.stdout:
-            output += line * ('"ts":' not in line)
+            if not re.search(r"\dT\d\d:", line):  # Log lines differ in each run.
+                output += line
             if words[0] == "witness" and "ready to witness" in line:
                 process.kill()
                 return ""
@@ -105,12 +110,13 @@ def options(site):
     judge(results, [*MORE_BAD, "listen-admin-urls", "cipher-suites", "log-level", "light-writes", "sync-proxy"])
 
 
-def words_of(command, hub):
+def words_of(command, hub, member):
     name, flags = command["name"], {flag["name"]: flag for flag in command["flags"]}
     words = name.split() + COMMAND_NEEDS.get(name, "shop" if command["argument"][:1].isalpha() else "").split()
     words += [f"{flag}={REQUIRED.get(flag, 'shop')}" for flag in flags if flags[flag]["required"]]
-    common = {"--dry-run": "true", "--endpoints": hub.address, "--dir": "dir", "--kube-apiserver": "missing",
-              "--data-dir": "." if name in OWN_DIRECTORY else hub.directory}
+    common = {"--dry-run": "true", "--endpoints": hub.address, "--dir": "dir", "--kube-apiserver": APISERVER,
+              "--oidc-issuer-url": "https://127.0.0.1:1", "--oidc-client-id": "kedge",
+              "--data-dir": "." if name in OWN_DIRECTORY else (member if name in AT_MEMBER else hub).directory}
     return words + [f"{flag}={value}" for flag, value in common.items() if flag in flags]
 
 
@@ -122,19 +128,24 @@ def flags(site):
     pathlib.Path("/run/names").write_text("shop")
     token = hub.ask("site", "add", "--from", "/run/names", "--address", hub.sync_address)["token"]
     COMMAND_NEEDS["join"] = token + " --name=shop"
+    member = Member(site, "member")
+    COMMAND_NEEDS["pair join"] = member.ask("pair", "create", "--address", "10.0.0.1:2392")["token"]
+    member.start()
+    member.becomes("leads alone")
     for command in json.loads(subprocess.check_output([KEDGE, "help", "--output", "json"]))["commands"]:
         # One list gives both the choices and their message, so one such flag stands for all.
         names = [flag["name"] for flag in command["flags"] if flag["value"] not in (None, "", "FILE", "DIR")
                  and flag["name"] not in UNTRIED and (not flag["choices"] or command["name"] == "version")]
         if command["group"] or not names:
             continue
-        words = words_of(command, hub)
+        words = words_of(command, hub, member)
         baseline = error_of(words)
         for name in names:
             results[f"{command['name']} {name}"] = follow_advice(words, name, [BAD], baseline)
     judge(results, ["site add --address", "site add --namespaces", "pair create --address", "pair promote --valid",
                     "witness --listen", "fleet serve --service-cluster-ip-range", "setup hub --service-range",
-                    "setup k3s --virtual-ip", "conflicts list --limit", "version --output"])
+                    "setup k3s --virtual-ip", "conflicts list --limit", "version --output",
+                    "pair set --peer-address", "fleet serve --listen-metrics-urls"])
 
 
 sys.exit(run_all(globals(), sys.argv[2:] or ["options", "flags"]))

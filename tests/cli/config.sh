@@ -61,7 +61,7 @@ names "https without a certificate" 1 'listen-client-urls: https needs a certifi
 printf 'listen-client-urls: 127.0.0.1:2379\nadvertise-client-urls: http://127.0.0.1:1\nsync-listen: 2390\n' >conf.yaml
 check conf.yaml
 names "an address without a scheme" 1 'listen-client-urls: URL scheme must be'
-names "a port without a host" 3 'sync-listen: .*"host:port"'
+names "a port without a host" 3 'sync-listen: .*"2390".*HOST:PORT'
 check --data-dir=/d --lgo-level=info
 ok "flags are checked, too" says 'defined: -lgo-level; did you mean log-level?' out
 check "$top/deploy/kedge.yaml"
