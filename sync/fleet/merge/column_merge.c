@@ -50,6 +50,29 @@ static bool is_token_entry(const struct stored_object *object, const struct colu
 	return type && memmem(type->bytes.data, type->bytes.size, token.data, token.size);
 }
 
+/* Whether the column only records which tool has written a Namespace.  That is no reason to update
+ * an existing Namespace, which a site that limits its hub would hold. */
+static bool is_namespace_bookkeeping(const struct stored_object *object, const struct column_id *id)
+{
+	static const char *const prefixes[] = {
+		"kubectl.kubernetes.io/",
+		"app.kubernetes.io/managed-by",
+		"meta.helm.sh/",
+		"helm.sh/",
+		"kustomize.toolkit.fluxcd.io/",
+		"helm.toolkit.fluxcd.io/",
+		"argocd.argoproj.io/tracking-id",
+		PLACEMENT_LABEL,
+	};
+
+	if (!slice_is(object->type.kind, "Namespace") || !slice_is(object->type.api_version, "v1"))
+		return false;
+	for (size_t i = 0; i < sizeof(prefixes) / sizeof(*prefixes); i++)
+		if (key_starts_with(id->entry, prefixes[i]))
+			return true;
+	return stored_column_in(id, "metadata", "managedFields");
+}
+
 /* Whether the object leaves the column to a controller at the site.  Controllers fill in the rules
  * of an aggregated ClusterRole, the taints that mirror a Node's state, and the missing entries of a
  * service account's token Secret. */
@@ -131,7 +154,8 @@ static bool is_local_change(const struct stored_object *delivered, const struct 
 	const struct column *ours = stored_column_by_id(delivered, id);
 	enum column_role role = role_of(id);
 
-	if (role != ROLE_CONTENT && !(role == ROLE_METADATA && ours))
+	if ((role != ROLE_CONTENT && !(role == ROLE_METADATA && ours)) ||
+	    is_namespace_bookkeeping(delivered, id))
 		return false;
 	return (is_edited || has_stable_bytes(id)) && !is_filled_in(delivered, id) &&
 	       !is_same(ours, stored_column_by_id(twin, id));
@@ -246,6 +270,8 @@ static const struct column *choose(struct column_merging *merging, const struct 
 	const struct column *twin = stored_column_by_id(&sides->twin, id);
 	const struct column *chosen;
 
+	if (is_namespace_bookkeeping(&sides->after, id))
+		return twin;
 	switch (role_of(id)) {
 	case ROLE_SITE:
 		return !twin && slice_is(id->sub, "storedVersions") ? new : twin;
