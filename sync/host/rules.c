@@ -58,9 +58,11 @@ static enum err read_file(const char *path, struct buffer *buffer, char problem[
 }
 
 /* A file speaks of one profile; the other one keeps the table that is built in. */
-static enum err make_tables(const char *path, struct bytes text, struct rules *tables[PROFILES],
-			    char problem[SYNC_PROBLEM_BYTES])
+static enum err make_tables(const struct sync_daemon *daemon, struct bytes text,
+			    struct rules *tables[PROFILES], char problem[SYNC_PROBLEM_BYTES])
 {
+	const char *path = daemon->options.rules_file;
+	struct enrol_identity identity;
 	char why[RULES_PROBLEM_BYTES];
 	struct rules *rules;
 	enum err e = rules_builtin(PROFILE_TWIN, &tables[PROFILE_TWIN]);
@@ -75,6 +77,15 @@ static enum err make_tables(const char *path, struct bytes text, struct rules *t
 				  e == ERR_MALFORMED ? why : err_text(e));
 	rules_free(tables[rules_profile_of(rules)]);
 	tables[rules_profile_of(rules)] = rules;
+	if (!daemon->self || !rules_gates_at(rules, 0)->hub_manages.size)
+		return ERR_OK;
+	/* The hub chooses the site's profile, which must not turn the limit off. */
+	enrol_self_identity(daemon->self, &identity);
+	if (identity.profile != PROFILE_TWIN || rules_profile_of(rules) != PROFILE_TWIN)
+		return daemon_say(problem,
+				  "cannot load --sync-rules %s: hub-manages needs the profile "
+				  "twin, both in that file and for this site",
+				  path);
 	return ERR_OK;
 }
 
@@ -104,7 +115,7 @@ enum err rules_open(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BYTES]
 	if (path && path[0])
 		e = read_file(path, &daemon->rules_text, problem);
 	if (!e)
-		e = make_tables(path, buffer_bytes(&daemon->rules_text), daemon->rules, problem);
+		e = make_tables(daemon, buffer_bytes(&daemon->rules_text), daemon->rules, problem);
 	if (!e)
 		set_role(daemon, daemon->rules);
 	if (!e && daemon->self)
@@ -228,7 +239,7 @@ static void take_over(struct sync_daemon *daemon, struct buffer *text)
 	const char *path = daemon->options.rules_file;
 	struct rules *fresh[PROFILES] = {NULL};
 	char problem[SYNC_PROBLEM_BYTES] = "out of memory";
-	enum err wrong = make_tables(path, buffer_bytes(text), fresh, problem);
+	enum err wrong = make_tables(daemon, buffer_bytes(text), fresh, problem);
 	enum err e = wrong ? wrong : exchange(daemon, fresh);
 
 	if (wrong) {

@@ -166,6 +166,8 @@ void rules_out_gates(const struct rules *rules, struct out *out)
 		out_truth(out, "hold-last-node", gates->holds_last_node);
 		out_keys(out, "others-may-write", &gates->may_write);
 		out_keys(out, "others-may-not-write", &gates->may_not_write);
+		if (gates->hub_manages.size)
+			out_bytes(out, "hub-manages", gates->hub_manages);
 		out_texts(out, "cannot-read", gates->cannot_read, gates->cannot_read_count);
 		out_end(out);
 	}

@@ -175,8 +175,12 @@ static bool add_field(struct object_decoder *decoder, json_t *parent,
 	if (!names->json_name.size)
 		return known->message && field->type == FIELD_BYTES &&
 		       add_fields(decoder, parent, known->message, field->bytes);
-	if (names->scalar && !names->json_keeps_zero && is_zero(field) && !decoder->part)
+	if (names->scalar && !names->json_keeps_zero && is_zero(field) && !decoder->part) {
+		/* As in Go, the last occurrence of a field counts. */
+		json_object_deln(parent, (const char *)names->json_name.data,
+				 names->json_name.size);
 		return true;
+	}
 	value = field_value(decoder, known, field);
 	return json_is_null(value) || set_member(parent, names->json_name, value);
 }

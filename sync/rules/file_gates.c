@@ -3,6 +3,7 @@
  * begins with what holds for all. */
 #include "sync/rules/file.h"
 #include "sync/rules/gates.h"
+#include "sync/rules/hub_limit.h"
 #include "sync/rules/kind.h"
 
 #include <stdlib.h>
@@ -203,6 +204,29 @@ static bool gates_may_write(struct reader *reader, yaml_node_t *node, void *targ
 	return set_keys(reader, node, &gates->may_write);
 }
 
+static bool gates_hub_manages(struct reader *reader, yaml_node_t *node, void *target)
+{
+	struct buffer list = BUFFER_INIT(RULES_FILE_BYTES_MAX);
+	const struct bytes *names = NULL;
+	struct gates *gates = target;
+	const char *problem;
+	size_t count = 0;
+	bool fits = true;
+
+	if (gates != reader->rules->gates)
+		return file_fail(reader, node, "hub-manages belongs in the site's own rule file");
+	if (!read_names(reader, node, &names, &count))
+		return false;
+	for (size_t i = 0; fits && i < count; i++)
+		fits = buffer_append_format(&list, "%s%.*s", i ? "," : "", TEXT_OF(names[i]));
+	fits = fits && arena_copy(&reader->rules->arena, buffer_bytes(&list), &gates->hub_manages);
+	buffer_fini(&list);
+	if (!fits)
+		return file_fail_build(reader, node, NULL);
+	problem = hub_limit_check_list(gates->hub_manages);
+	return !problem || file_fail(reader, node, "hub-manages %s", problem);
+}
+
 static bool gates_cannot_read(struct reader *reader, yaml_node_t *node, void *target)
 {
 	struct gates *gates = target;
@@ -239,6 +263,7 @@ static const struct setting gates_settings[] = {
 	{"others-may-write", gates_may_write, 0, NULL, 0},
 	{"breaker", gates_breaker, 0, NULL, 0},
 	{"others-may-not-write", set_keys, GATES(may_not_write), NULL, 0},
+	{"hub-manages", gates_hub_manages, 0, NULL, 0},
 	{"cannot-read", gates_cannot_read, 0, NULL, 0},
 	{"sites", set_already, 0, NULL, 0},
 };

@@ -2,6 +2,7 @@
 #include "sync/rules/gates.h"
 
 #include "sync/rules/api_carrier.h"
+#include "sync/rules/hub_limit.h"
 #include "sync/rules/internal.h"
 #include "sync/rules/kind.h"
 
@@ -64,7 +65,8 @@ bool gates_list_has(const struct gates_list *list, const struct rules_key *key)
 
 bool gates_allow(const struct gates *gates, const struct rules_key *key)
 {
-	if (gates_list_has(&gates->may_not_write, key))
+	if (gates_list_has(&gates->may_not_write, key) ||
+	    (gates->hub_manages.size && !hub_limit_find(gates->hub_manages, key)))
 		return false;
 	return !gates->limits_writes || gates_list_has(&gates->may_write, key);
 }
@@ -77,6 +79,8 @@ static bool overlaps(const struct gates_keys *entry, const struct rules_key *key
 
 bool gates_allow_all(const struct gates *gates, const struct rules_key *keys)
 {
+	if (gates->hub_manages.size)
+		return false;
 	for (size_t i = 0; i < gates->may_not_write.count; i++)
 		if (overlaps(&gates->may_not_write.list[i], keys))
 			return false;

@@ -51,6 +51,7 @@ struct gates {
 	bool limits_writes;
 	struct gates_list may_write;
 	struct gates_list may_not_write;
+	struct bytes hub_manages; /* the list of hub_limit.h; empty: the hub has no such limit */
 	/* API versions that the apiserver here is too old for: "resource.k8s.io/v1". */
 	const struct bytes *cannot_read;
 	size_t cannot_read_count;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/rules/site_secrets.h"
 
+#include "sync/rules/gates.h"
 #include "sync/rules/internal.h"
 
 #define TEXT(literal) {(const uint8_t *)(literal), sizeof(literal) - 1}
@@ -42,6 +43,9 @@ static const struct rule bootstrap_rule = {
 void rules_set_role(struct rules *rules, enum rules_role role)
 {
 	rules->role = role;
+	/* A hub may use the same file as its sites. */
+	for (size_t i = 0; role == RULES_ROLE_HUB && i < rules->gate_count; i++)
+		rules->gates[i].hub_manages = bytes_of(NULL, 0);
 }
 
 bool rules_are_of_site(const struct rules *rules)

@@ -5,6 +5,7 @@
 #include "sync/engine/gate/dependent.h"
 #include "sync/engine/gate/gate.h"
 #include "sync/engine/gate/ignore.h"
+#include "sync/engine/gate/limit.h"
 #include "sync/engine/gate/reads.h"
 #include "sync/engine/internal.h"
 #include "sync/engine/recovery/lost_hold.h"
@@ -170,10 +171,12 @@ static enum err show(struct engine *engine, struct open_key *open, bool asked, b
 		unfit.why = ignore_reconciled(open->stamper, open->key, &open->row, &open->state,
 					      &visible);
 	if (!asked && is_changed && !unfit.why.size)
+		e = limit_check(&reading, &open->arena, &unfit.why);
+	if (!asked && is_changed && !unfit.why.size)
 		gate_refuse(open, &unfit);
 	if (!asked && is_changed && !unfit.why.size && engine->running->was_too_large)
 		unfit.why = OVERSIZE_WHY;
-	if (is_changed && !is_released)
+	if (!e && is_changed && !is_released)
 		e = hold_change(engine, open, &visible, &unfit);
 	if (e || unfit.why.size) /* clients keep seeing the old value */
 		return e;

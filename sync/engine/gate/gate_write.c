@@ -5,7 +5,9 @@
 #include "sync/engine/decision/hub_authority.h"
 #include "sync/engine/gate/dependent.h"
 #include "sync/engine/gate/ignore.h"
+#include "sync/engine/gate/limit.h"
 #include "sync/engine/gate/reads.h"
+#include "sync/engine/recovery/recovery.h"
 #include "sync/ledger/former_owners.h"
 #include "sync/ledger/unsendable.h"
 #include "sync/rules/gates.h"
@@ -284,18 +286,40 @@ static enum err keep_waiting(struct merge *merge, const struct passing *passing,
 	return hub_authority_note_gated(held, &merge->arena);
 }
 
+/* A hub can name the site as the author of any write.  The site believes that only while it
+ * recovers from a loss that it has detected itself.  A deletion has no author. */
+static enum err check_hub_limit(struct merge *merge, const struct passing *passing,
+				const struct held_record *former, struct bytes *ret_why)
+{
+	struct stamper *stamper = merge->engine->stamper;
+	const struct reading reading = {stamper, merge->apply, passing->entry->key, passing->merged,
+					passing->visible};
+
+	if (shows_the_same(passing) ||
+	    (recovery_is_due(merge->engine, merge->group) && !limit_is_exceeded(former->why) &&
+	     (!passing->merged->count || !ignore_is_from_cloud(stamper->scope, passing->merged))))
+		return ERR_OK;
+	return limit_check(&reading, &merge->arena, ret_why);
+}
+
 /* A dependent change has passed the gates, but what the peer has added to it has not. */
 static enum err check_gates(struct merge *merge, const struct passing *passing,
 			    enum deletion_step step, const struct held_record *former,
 			    struct held_record *held)
 {
-	enum err e;
+	struct bytes limit = {0};
+	enum err e = check_hub_limit(merge, passing, former, &limit);
 
-	if (former->cause != HELD_UNFIT && !dependent_is_held(former) && !shows_the_same(passing)) {
+	if (e)
+		return e;
+	if (!limit.size && former->cause != HELD_UNFIT && !dependent_is_held(former) &&
+	    !shows_the_same(passing)) {
 		*held = *former;
 		return keep_waiting(merge, passing, step, held);
 	}
 	e = find_unfit(merge, passing, former->why.size, held);
+	if (limit.size && !ignore_is_reason(held->why))
+		*held = (struct held_record){.cause = HELD_UNFIT, .why = limit};
 	ignore_unfit(merge->engine->stamper->scope, passing->entry->key, passing->merged,
 		     shows_the_same(passing), held);
 	if (e || held->why.size || !merge->engine->config.ledger.gates || shows_the_same(passing) ||
@@ -397,6 +421,7 @@ enum err gate_keeps(const struct open_key *open, bool *ret_keeps)
 	e = reads_keeps(stamper, open->apply, &held, ret_keeps);
 	*ret_keeps |= held.cause != HELD_UNFIT || oversize_is_held(&held) ||
 		      unsendable_is_held(&held) || survey_is_reason(held.why) ||
+		      limit_is_exceeded(held.why) ||
 		      !scope_comes(stamper->scope, open->key, &open->state, !is_hub, is_hub) ||
 		      is_forbidden(stamper, open->key);
 	return e;

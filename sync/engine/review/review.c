@@ -4,6 +4,7 @@
 #include "shim/base/slice.h"
 #include "sync/engine/gate/gate.h"
 #include "sync/engine/gate/held_index.h"
+#include "sync/engine/gate/limit.h"
 #include "sync/engine/gate/survey.h"
 #include "sync/engine/key_report.h"
 #include "sync/rules/gates.h"
@@ -47,16 +48,16 @@ struct review_job {
 	struct bytes *keys;
 	size_t count;
 	int64_t revision;
-	struct bytes prefix; /* of the resource of the last held key */
+	struct bytes prefix; /* of the objects on which the last held key depends */
 	bool has_prefix_changed;
 	enum err e;
 };
 
-static enum err take_key(struct review_job *job, struct bytes key)
+/* The key is reviewed if an object with the prefix has changed. */
+static enum err take_key(struct review_job *job, struct bytes key, struct bytes prefix)
 {
 	struct engine *engine = job->job.engine;
 	struct arena *arena = &job->job.arena;
-	struct bytes prefix = survey_resource_prefix(engine->stamper->scope, key);
 	enum err e = ERR_OK;
 
 	assert(job->count < REVIEWED_KEYS_MAX);
@@ -78,10 +79,20 @@ static enum err take_key(struct review_job *job, struct bytes key)
 static bool take_held(void *context, struct bytes key, struct bytes record)
 {
 	struct review_job *job = context;
+	const struct scope *scope = job->job.engine->stamper->scope;
+	char namespaces[RULES_TEXT_BYTES_MAX + sizeof("/namespaces/")];
+	const struct bytes registry = rules_registry(scope->view.rules);
 	struct held_record held;
 
-	if (held_record_decode(record, &held) && survey_is_reason(held.why))
-		job->e = take_key(job, key);
+	if (!held_record_decode(record, &held))
+		return true;
+	if (survey_is_reason(held.why)) {
+		job->e = take_key(job, key, survey_resource_prefix(scope, key));
+	} else if (limit_awaits_label(held.why)) {
+		snprintf(namespaces, sizeof(namespaces), "%.*snamespaces/", (int)registry.size,
+			 (const char *)registry.data);
+		job->e = take_key(job, key, bytes_of_string(namespaces));
+	}
 	return !job->e && job->count < REVIEWED_KEYS_MAX;
 }
 
@@ -105,6 +116,8 @@ static enum err review_key(struct review_job *job, struct open_key *open)
 	struct bytes why = {0};
 	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
 
+	if (!e && limit_awaits_label(held.why) && !needs_approval(open))
+		return show_key(job->job.engine, open, false);
 	if (e || !survey_is_reason(held.why) || needs_approval(open))
 		return e;
 	e = key_read_state(open, NULL);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* review.h - periodic checks of a twin's objects, at the site and at the hub.
  *
- * At a site, the review applies the changes that survey.h held once the objection has gone.  It
+ * At a site, the review applies the changes that survey.h held once the objection has gone, and the
+ * workloads that limit.h held until their namespace had its label.  It
  * also reports a node port or cluster IP that the site's apiserver allocated to a second Service.
  * That happens if the apiserver has not yet noticed a Service from the cloud.  Finally, it
  * copies between delivered APIServices and their carriers (carrier_copy.h).

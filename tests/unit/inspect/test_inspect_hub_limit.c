@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The gate `hub-manages`, for changes that arrive in windows and in full resyncs. */
+#include "sync/rules/hub_limit.h"
+#include "sync/rules/site_secrets.h"
+#include "tests/unit/inspect/lifecycle_rig.h"
+
+#define LIMIT "{hub-manages: [shop, payments]}"
+#define LEVEL(level) ",\"labels\":{\"" POD_SECURITY_LABEL "\":\"" level "\"}"
+#define POD "/registry/pods/shop/bare"
+#define OBJECT(version, kind, namespace, name, rest) \
+	"{\"kind\":\"" kind "\",\"apiVersion\":\"" version "\",\"metadata\":{\"name\":\"" name \
+	"\",\"namespace\":\"" namespace "\",\"uid\":\"u\"}" rest "}"
+#define DEPLOYMENT(namespace, name) OBJECT("apps/v1", "Deployment", namespace, name, "")
+#define TYPED(name, type) OBJECT("v1", "Secret", "shop", name, ",\"type\":" type)
+
+static void start_limited(const char *gates, const char *labels)
+{
+	start("{}");
+	rules_set_role(rig.rules, RULES_ROLE_EARLY_SITE);
+	site->config.ledger.twin = BYTES_LITERAL("berlin");
+	set_gates(BERLIN, gates);
+	put_at(site, SHOP, "Namespace", labels, "");
+	deliver();
+}
+
+static void test_only_applications_arrive(void **state)
+{
+	static const struct {
+		bool arrives;
+		const char *key, *value;
+	} cases[] = {
+		{true, WEB, DEPLOYMENT("shop", "web")},
+		{true, "/registry/secrets/shop/a", TYPED("a", "\"Opaque\"")},
+		{true, "/registry/configmaps/payments/a",
+		 OBJECT("v1", "ConfigMap", "payments", "a", "")},
+		{false, "/registry/configmaps/default/a",
+		 OBJECT("v1", "ConfigMap", "default", "a", "")},
+		{false, "/registry/configmaps/kedge-system/a",
+		 OBJECT("v1", "ConfigMap", "kedge-system", "a", "")},
+		{false, POD, OBJECT("v1", "Pod", "shop", "bare", "")},
+		{false, "/registry/acme.io/deployments/shop/a", DEPLOYMENT("shop", "a")},
+		{false, "/registry/deployments/shop/x/a", DEPLOYMENT("shop", "a")},
+		{false, "/registry/deployments/shop/b", DEPLOYMENT("kube-system", "b")},
+		{false, "/registry/deployments/shop/c", DEPLOYMENT("shop", "other")},
+		{false, "/registry/deployments/shop/d", DEPLOYMENT("shop\\u0000x", "d")},
+		{false, "/registry/deployments/shop/e",
+		 OBJECT("apps/v1", "DaemonSet", "shop", "e", "")},
+		{false, "/registry/deployments/shop/f",
+		 OBJECT("acme.io/v1", "Deployment", "shop", "f", "")},
+		{false, "/registry/secrets/shop/b",
+		 TYPED("b", "\"kubernetes.io/service-account-token\"")},
+		{false, "/registry/secrets/shop/c", TYPED("c", "null")},
+		{false, "/registry/configmaps/shop/d", "k8s:enc:aescbc:v1:key:ciphertext"},
+	};
+	int64_t held = 0;
+
+	(void)state;
+	start_limited(LIMIT, LEVEL("baseline"));
+	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++)
+		rig_put(hub, cases[i].key, cases[i].value);
+	deliver();
+	set_gates(BERLIN, LIMIT); /* A start reviews all held changes. */
+	run();
+	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+		if (cases[i].arrives != (rig_get(site, cases[i].key) != NULL))
+			fail_msg("%s", cases[i].key);
+		held += !cases[i].arrives;
+	}
+	expect_held(held);
+	decide("pending approve --all");
+	finish();
+}
+
+static void test_deletions_stay_held_when_the_limit_ends(void **state)
+{
+	(void)state;
+	start_limited(LIMIT, LEVEL("baseline"));
+	put_at(site, POD, "Pod", "", "");
+	rig_put(site, WEB, DEPLOYMENT("shop", "web"));
+	deliver();
+	rig_delete(hub, WEB);
+	deliver();
+	assert_null(rig_get(site, WEB));
+	rig_delete(hub, POD);
+	rig_delete(hub, SHOP);
+	deliver();
+	set_gates(BERLIN, "{}");
+	run();
+	assert_true(is_intact(site, POD) && is_intact(site, SHOP));
+	decide("pending reject --all");
+	finish();
+}
+
+static void test_a_workload_waits_for_the_label(void **state)
+{
+	(void)state;
+	start_limited(LIMIT, "");
+	rig_put(hub, WEB, DEPLOYMENT("shop", "web"));
+	deliver();
+	put_at(site, SHOP, "Namespace", LEVEL("privileged"), "");
+	run();
+	assert_null(rig_get(site, WEB));
+	put_at(site, SHOP, "Namespace", LEVEL("restricted"), "");
+	run();
+	run();
+	assert_non_null(rig_get(site, WEB));
+	finish();
+}
+
+static void test_another_gate_does_not_hide_the_limit(void **state)
+{
+	(void)state;
+	start_limited("{hub-manages: [shop], secrets: hold}", "");
+	rig_put(hub, SECRET, TYPED("owner", "\"Opaque\""));
+	deliver();
+	rig_put(hub, SECRET, TYPED("other", "\"Opaque\""));
+	deliver();
+	ask(BERLIN, "pending list");
+	says("does not match its key");
+	end();
+}
+
+static void test_the_last_field_of_a_protobuf_message_counts(void **state)
+{
+	char value[] =
+		"k8s\0\n\017\n\002v1\022\011ConfigMap\022\015\n\013\n\001a\032\004shop\042\0";
+	const struct rules_key key = {BYTES_LITERAL("configmaps"), BYTES_LITERAL("shop"),
+				      BYTES_LITERAL("a")};
+	const struct hub_limit_kind *kind = hub_limit_find(key.namespace, &key);
+
+	(void)state;
+	assert_null(hub_limit_check_value(kind, &key, bytes_of(value, sizeof(value) - 1)));
+	value[sizeof(value) - 3] = '\032'; /* The empty selfLink becomes a second namespace. */
+	assert_non_null(hub_limit_check_value(kind, &key, bytes_of(value, sizeof(value) - 1)));
+}
+
+static void test_a_report_is_bounded_and_plain(void **state)
+{
+	char list[200];
+
+	(void)state;
+	memset(list, 'a', sizeof(list));
+	assert_string_equal(hub_limit_report_parse(bytes_of(list, sizeof(list))).text + 123,
+			    "a...");
+	assert_string_equal(hub_limit_report_parse(BYTES_LITERAL("a\033[2J")).text, "unknown");
+	assert_string_equal(hub_limit_report_parse(bytes_of(NULL, 0)).text, "unknown");
+}
+
+int main(void)
+{
+	const struct CMUnitTest values[] = {
+		cmocka_unit_test(test_the_last_field_of_a_protobuf_message_counts),
+		cmocka_unit_test(test_a_report_is_bounded_and_plain),
+	};
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_only_applications_arrive),
+		cmocka_unit_test(test_deletions_stay_held_when_the_limit_ends),
+		cmocka_unit_test(test_a_workload_waits_for_the_label),
+		cmocka_unit_test(test_another_gate_does_not_hide_the_limit),
+	};
+	int failed = cmocka_run_group_tests(values, NULL, NULL);
+
+	for (transfer = BY_WINDOW; transfer <= BY_MANY_COMMITS; transfer++)
+		failed += cmocka_run_group_tests(tests, NULL, NULL);
+	return failed;
+}
