@@ -122,6 +122,7 @@ outputs:
         held-at-site, site-problems, namespaces: >-
           For a site at another hub, the number of changes that the site holds, the problems that it reports, and its
           namespace filter
+        hub-manages: For a site at another hub, what the site lets its hub change
         service-ranges: For a site at another hub, the ranges of cluster IPs that the site reports
         roots, compared: Whether the state hashes were `equal` or `DIFFERENT` at the last comparison, and its time
         stalled, stalled-ms, stalled-why: >-
@@ -436,7 +437,7 @@ outputs:
           `winners` and `from`. Each gate has its `site` and the [settings](sync-rules.md#gates) `on-reconnect`,
           `hold-if` (`away-longer-than`, `changes-more-than`, `deletes-more-than`, `was-restored`, `changes-to`),
           `secrets`, `breaker`, `cluster-scoped-deletes`, `cluster-scoped-percent`, `hold-last-node`, `cannot-read`,
-          `others-may-write` and `others-may-not-write` (`kinds`, `namespaces`).
+          `hub-manages`, `others-may-write` and `others-may-not-write` (`kinds`, `namespaces`).
         kedge position: >-
           `token`, the sync position
         kedge wait: >-

@@ -54,6 +54,7 @@ struct health {
 	struct bytes version;	     /* of kedge, for people */
 	struct bytes problems;	     /* number 22: the text of a problem_list */
 	struct bytes service_ranges; /* number 23: see sync/kube/service_ranges.h */
+	struct bytes hub_manages;    /* number 24: see sync/rules/hub_limit.h */
 #define HEALTH_FIELD(number, name, help) int64_t name;
 	HEALTH_FIGURES(HEALTH_FIELD)
 #undef HEALTH_FIELD

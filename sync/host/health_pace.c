@@ -16,6 +16,7 @@ static uint32_t digest_of(const struct health *health)
 		health->slowest_commit_milliseconds > THRESHOLD_COMMIT_MS,
 		health->unsent_seconds > THRESHOLD_LAG_S,
 		crc32c(0, health->service_ranges),
+		crc32c(0, health->hub_manages),
 	};
 
 	return crc32c(crc32c(0, bytes_of(urgent, sizeof(urgent))), health->problems);

@@ -28,6 +28,7 @@
 #include "sync/ledger/stampers.h"
 #include "sync/link/link.h"
 #include "sync/mirror/mirror.h"
+#include "sync/rules/hub_limit.h"
 
 struct sync_site;
 struct sync_conn;
@@ -109,7 +110,8 @@ struct sync_site_counters {
 	int64_t even_ms; /* wall, when a peer was last seen to lack nothing; 0: never */
 	struct root_watch root;
 	int64_t held_at_peer; /* keys with held changes, as the peer last reported them */
-	struct service_ranges ranges_at_peer; /* likewise */
+	struct service_ranges ranges_at_peer;  /* likewise */
+	struct hub_limit_report limit_at_peer; /* likewise */
 };
 
 /* The daemon's files read it; site.c and site_links.c write it. */

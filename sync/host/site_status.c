@@ -315,6 +315,8 @@ static void put_brief(struct out *out, struct daemon_site *site)
 		out_number(out, "held-at-site", counters->held_at_peer);
 	if (counters->ranges_at_peer.text[0])
 		out_format(out, "service-ranges", "%s", counters->ranges_at_peer.text);
+	if (counters->limit_at_peer.text[0])
+		out_format(out, "hub-manages", "%s", counters->limit_at_peer.text);
 	held_summary_put(site->site->engine, out);
 	if (engine_namespaces(site->site->engine)[0])
 		out_format(out, "namespaces", "%s", engine_namespaces(site->site->engine));

@@ -65,6 +65,7 @@ static void make_card(struct daemon_site *site, struct site_card *card)
 		.held = counters->conflicts.held,
 		.held_at_site = counters->held_at_peer,
 		.service_ranges = counters->ranges_at_peer,
+		.hub_manages = counters->limit_at_peer,
 		.namespaces = engine_namespaces(site->site->engine),
 		.is_partial = twin_state_of(site->site->engine) == TWIN_PARTIAL,
 		.root_ms = counters->root.wall_ms,
@@ -86,6 +87,7 @@ static bool is_other_state(const struct site_card *a, const struct site_card *b)
 	       !a->held_at_site != !b->held_at_site || !a->held != !b->held ||
 	       a->health != b->health || a->namespaces_sum != b->namespaces_sum ||
 	       strcmp(a->version, b->version) != 0 ||
+	       strcmp(a->hub_manages.text, b->hub_manages.text) != 0 ||
 	       strcmp(a->problems.text, b->problems.text) != 0 ||
 	       strcmp(a->service_ranges.text, b->service_ranges.text) != 0;
 }

@@ -289,12 +289,15 @@ static void tell(struct fleet *fleet, bool is_time)
 	fleet->told_full = health.nospace_alarm;
 	fleet->health_reports++;
 	list_for_each (node, &fleet->daemon->sites) {
-		const struct sync_site *site = container_of(node, struct daemon_site, node)->site;
+		const struct daemon_site *own = container_of(node, struct daemon_site, node);
+		const struct sync_site *site = own->site;
 
 		list_for_each (at, &site->conns) {
 			struct sync_conn *conn = container_of(at, struct sync_conn, node);
 
 			if (!fleet->daemon->hub) {
+				health.hub_manages = hub_limit_summary(
+					rules_gates_at(rules_of_site(fleet->daemon, own), 0));
 				health.conflicts = site->counters.conflicts.open;
 				health.held = site->counters.conflicts.held;
 				health.unsent_seconds = conn->history->lag_ms / 1000;
@@ -327,9 +330,10 @@ void fleet_hear(struct fleet *fleet, const struct sync_conn *conn, const struct 
 		return;
 	conn->site->counters.held_at_peer = health->held;
 	conn->site->counters.ranges_at_peer = service_ranges_parse(health->service_ranges);
+	conn->site->counters.limit_at_peer = hub_limit_report_parse(health->hub_manages);
 	site->health = *health;
 	site->health.version = site->health.problems = site->health.service_ranges =
-		bytes_of(NULL, 0);
+		site->health.hub_manages = bytes_of(NULL, 0);
 	site->problems = problem_list_parse(health->problems);
 	/* An older release reports only its alarms. */
 	site->lists_problems =

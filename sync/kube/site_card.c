@@ -128,6 +128,16 @@ static json_t *make_problems(const struct site_card *card)
 	return names;
 }
 
+/* The last report outlasts a restart of the hub. */
+static json_t *make_hub_manages(const struct site_card *card, const json_t *old)
+{
+	const char *text = card->hub_manages.text;
+
+	if (!text[0])
+		text = json_string_value(json_object_get(old, "hubManages"));
+	return json_string(text ? text : "unknown");
+}
+
 static json_t *make_status(const struct site_card *card, const json_t *old, int64_t now_ms)
 {
 	char message[MESSAGE_BYTES];
@@ -142,6 +152,7 @@ static json_t *make_status(const struct site_card *card, const json_t *old, int6
 	failed = !status;
 	failed |= set_time(status, "linkedSince", card->linked_since_ms);
 	failed |= set_time(status, "lastSyncTime", card->last_sync_ms);
+	failed |= json_object_set_new(status, "hubManages", make_hub_manages(card, old));
 	if (card->is_partial)
 		failed |= json_object_set_new(status, "partialTwin", json_true());
 	if (card->held_at_site)

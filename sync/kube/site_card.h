@@ -7,7 +7,7 @@
  *   spec    profile
  *   status  state, message, linkedSince, lastSyncTime, lagSeconds, lagRevisions, conflicts, held,
  *	     heldAtSite, namespaces, stateRoot, stateRootEqual, stateRootTime, problems,
- *	     partialTwin, serviceRanges, kedgeVersion; the conditions Ready and Healthy
+ *	     partialTwin, serviceRanges, hubManages, kedgeVersion; the conditions Ready and Healthy
  *
  * A hub writes both; they never travel (sync/rules).  docs/reference/site-resource.md tells people
  * of them.
@@ -19,6 +19,7 @@
 #include "shim/base/problem_list.h"
 #include "sync/kube/object.h"
 #include "sync/kube/service_ranges.h"
+#include "sync/rules/hub_limit.h"
 
 /* Below the registry. */
 #define SITE_CARDS "kedge.dev/sites/"
@@ -73,6 +74,7 @@ struct site_card {
 	bool root_is_equal;
 	char root[CARD_ROOT_BYTES];
 	struct service_ranges service_ranges;
+	struct hub_limit_report hub_manages;
 	char version[HEALTH_VERSION_BYTES_MAX + 1]; /* "": not reported since the hub started */
 };
 

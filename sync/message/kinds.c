@@ -252,6 +252,7 @@ static const struct message_field refuse[] = {
 static const struct message_field health[] = {[1] = PART(BYTES, health, version),
 					      [22] = PART(BYTES, health, problems),
 					      [23] = PART(BYTES, health, service_ranges),
+					      [24] = PART(BYTES, health, hub_manages),
 #define HEALTH_ROW(number, name, help) [number] = PART(I64, health, name),
 					      HEALTH_FIGURES(HEALTH_ROW)
 #undef HEALTH_ROW

@@ -66,6 +66,8 @@ void reported_card_make(struct reported_card *reported, const struct enrol_site 
 	card->held_at_site = object_json_integer(row, "held-at-site");
 	card->service_ranges =
 		service_ranges_parse(bytes_of_string(object_json_text(row, "service-ranges")));
+	snprintf(card->hub_manages.text, sizeof(card->hub_manages.text), "%s",
+		 object_json_text(row, "hub-manages"));
 	card->is_partial = json_object_get(row, "partial-twin");
 }
 
