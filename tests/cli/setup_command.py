@@ -20,6 +20,8 @@ K3S = "/etc/rancher/k3s/config.yaml.d/50-kedge.yaml"
 DROP_IN = "/etc/kedge/kedge.yaml.d/50-setup.yaml"
 KEEPALIVED = "/etc/keepalived/keepalived.conf"
 K3S_TOKEN = "/var/lib/kedge-setup/k3s-token"
+LIMIT = "/etc/kedge/hub-limit.yaml"
+MANIFESTS = "/var/lib/rancher/k3s/server/manifests"
 TIMER = "kedge-snapshot.timer"
 HUB = "10.0.0.9:2390"
 PAIR = "k3s --virtual-ip 10.0.0.10"
@@ -207,6 +209,32 @@ def overridden_settings(host):
         host.sh(f"rm {path}")
 
 
+def hub_limit(host):
+    for names, message in (("kube-system", "kube-system"), ("'shop-*'", "wildcards"), ("shop,", "empty name"),
+                           ("a,a", "twice"), ("shop,everything", "named everything"), ("$(seq -s, 33)", "at most")):
+        host.fails(f"kedge setup k3s --hub-manages {names}", message)
+    check("the default names its cost", "is root" in host.sh("kedge setup k3s --dry-run --output json"))
+    report = host.setup("k3s --hub-manages shop --pod-access all --pod-access-namespaces '*' --dry-run")
+    check("so does wider Pod access", "defeats this limit" in " ".join(report["choices"]), report)
+    host.setup("k3s --hub-manages shop,null")
+    host.sh("rm /etc/kedge/setup-options")
+    host.setup("k3s --reset-options")
+    check("only the flag changes the limit", "['shop', 'null']" in host.sh(f"cat {LIMIT}"))
+    own = DROP_IN.replace("50-setup", "60")
+    host.write(own, "sync-rules: /etc/kedge/own.yaml\n")
+    host.write("/etc/kedge/own.yaml", "\ufeffgates:\r\n  secrets: hold\r\n")
+    host.fails("kedge doctor", "no such gate")
+    host.refuses("k3s --reset-options", "hub-manages: ['shop', 'null']")
+    host.sh("echo '  hub-manages: [shop]' >>/etc/kedge/own.yaml")
+    host.setup("k3s --hub-manages shop")
+    files = host.sh(f"test ! -e {LIMIT}; ls {MANIFESTS}").split()
+    check("each namespace has a file", files == [f"kedge-namespace-{n}.yaml" for n in ("kedge-system", "shop")], files)
+    host.refuses("k3s --hub-manages everything", "Remove hub-manages")
+    host.sh(f"rm {own} /etc/kedge/own.yaml")
+    host.setup("k3s --hub-manages everything")
+    check("nothing of the limit is left", host.sh(f"ls {MANIFESTS}; grep -rl '^[^#]*hub-[lm]' /etc/kedge || :") == "")
+
+
 def failing_service(host):
     host.sh("systemctl stop kedge; systemd-run --unit squatter --service-type exec systemd-socket-activate "
             "--listen 127.0.0.1:2381 sleep infinity")
@@ -250,9 +278,13 @@ def grow_to_a_pair(first, second, hub):
     hub.sh("kedge site remove gone")
     first.refuses(f"{PAIR} -", "join", revoked)
     hub_token = hub.site_token("add", "berlin")
+    first.sh(f"mkdir {LIMIT}.kedge.part")
+    first.fails(f"kedge setup {PAIR} - --hub-manages shop", f"cannot write {LIMIT}", hub_token)
+    check("no machine joins before it has its limit", first.attempt("ls /var/lib/kedge/data/sync/site.pem")[0] != 0)
+    first.sh(f"rmdir {LIMIT}.kedge.part")
     for path in (K3S_TOKEN, KEEPALIVED, DROP_IN, K3S):
         first.sh(f"mkdir -p {path}.kedge.part")
-        first.fails(f"kedge setup {PAIR} -", f"cannot write {path}", hub_token)
+        first.fails(f"kedge setup {PAIR} - --hub-manages shop", f"cannot write {path}", hub_token)
         first.sh(f"rmdir {path}.kedge.part")
     first.fails(f"kedge setup {PAIR} -", "systemctl restart k3s", hub_token)
     first.fails(create, "systemctl restart k3s")
@@ -310,6 +342,7 @@ def join(second, first, token):
     second.sh(f"hostname {second.name}")
     second.refuses("k3s -", "missing or changed", token[:-20])
     second.refuses("k3s - --metered", "options differ", token)
+    second.fails("kedge setup k3s - --hub-manages everything", "options differ", token)
     with second.unchanged("a dry run"):
         second.setup("k3s - --dry-run", token)
     second.interrupt("k3s -", token)
@@ -318,7 +351,7 @@ def join(second, first, token):
     second.sh("ip route del unreachable 10.0.0.0/29")
     second.setup("k3s -", f"> {token[:70]}\r\n> {token[70:]}\r\n")
     check("the pair is healthy", happens(lambda: first.attempt("kedge status --check")[0] == 0))
-    for path in (K3S_TOKEN, KEEPALIVED, DROP_IN):
+    for path in (K3S_TOKEN, KEEPALIVED, DROP_IN, LIMIT):
         check(f"both have the same {path}", first.sh(f"cat {path}") == second.sh(f"cat {path}"))
     check("the k3s token is private", second.sh(f"stat -c %a {K3S_TOKEN}") == "600\n")
     check("the second machine needs no change", second.setup("k3s -", token)["changes"] == [])
@@ -348,9 +381,10 @@ def replace_site(spare, old, hub):
            json.dumps({"key": base64.b64encode(key.encode()).decode(), "value": "a2V5cw=="}))
     check("the hub gets the keys", happens(lambda: old.attempt(f"kedge wait {key}")[0] == 0))
     token = hub.site_token("replace", "berlin")
-    words = f"{PAIR} - --k3s-token-file"
+    words = f"{PAIR} - --hub-manages shop --trust-twin --k3s-token-file"
     spare.sh("ln -s /bin/true /usr/sbin/keepalived")
     spare.refuses("k3s -", "--k3s-token-file", token)
+    spare.refuses("k3s - --hub-manages shop --k3s-token-file <(echo secret)", "add --trust-twin", token)
     spare.refuses(f"{words} <(echo token: secret)", "only the k3s token", token)
     spare.fails(f"kedge setup {words} <(echo wrong)", "another k3s token", token)
     spare.write("/root/token", f"\ufeffK10ab::server:{secret}\r\n")
@@ -363,12 +397,15 @@ def replace_site(spare, old, hub):
 def image(host, hub, pair_token):
     without_systemd = "unshare -m sh -c 'mount -t tmpfs tmpfs /run && umount -l /proc && kedge setup {}'"
     host.fails(without_systemd.format(PAIR), "systemd is not running")
-    host.sh(without_systemd.format("k3s"))
+    host.sh(without_systemd.format("k3s --hub-manages till"))
     check("an image gets the settings", "leader-elect=false" in host.sh(f"cat {K3S}"))
     check("an image gets the timer", host.attempt(f"systemctl is-enabled {TIMER}")[0] == 0)
     token = hub.sh(f"kedge site add --from <(echo till-7) --address {HUB}")
     check("a batch token takes a name", "site till-7" in host.setup("k3s - --name till-7", token)["changes"][0])
-    host.refuses("k3s -", "must be empty", pair_token)
+    output = host.attempt("kedge doctor --output json")[1]
+    check("the site has the limit of its image", "only applications in the namespaces till" in output, output)
+    host.refuses("k3s -", "but the token does not", pair_token)
+    host.refuses("k3s - --hub-manages shop", "must be empty", pair_token)
     snapshot_settings(host)
 
 
@@ -380,6 +417,7 @@ def main():
         refusals(first)
         single_machine(first)
         overridden_settings(first)
+        hub_limit(first)
         failing_service(first)
         drop_in_files(first)
         grow_to_a_pair(first, second, hub)

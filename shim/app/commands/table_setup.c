@@ -56,7 +56,7 @@ const struct command setup_commands[] = {
 		.examples = "# A single machine without a hub\n"
 			    "kedge setup k3s\n"
 			    "# The first machine of a pair, with the token from the hub\n"
-			    "kedge setup k3s - --virtual-ip 10.0.0.10\n"
+			    "kedge setup k3s - --virtual-ip 10.0.0.10 --hub-manages shop\n"
 			    "# The second machine, with the token from the first\n"
 			    "kedge setup k3s -",
 		.flags = FLAGS(
@@ -97,6 +97,11 @@ const struct command setup_commands[] = {
 			     "The namespaces that --pod-access opens, or * for all."),
 			SWITCH("--reset-options", "Turn off those of the previous five options "
 						  "that you do not repeat."),
+			FLAG("--hub-manages", "LIST|everything",
+			     "Limit the hub to unprivileged applications in these namespaces. "
+			     "Default: everything, which includes root on the machines."),
+			SWITCH("--trust-twin", "With --hub-manages, let a machine that replaces a "
+					       "site take all objects from the twin once."),
 			FLAG("--upgrades", "URL|off",
 			     "Let the hub upgrade kedge to versions from this signed apt "
 			     "repository. Default: off."),

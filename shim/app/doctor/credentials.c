@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* credentials.c - checks whether a site sends its credentials, and a backup of its k3s keys. */
+/* credentials.c - checks what a site entrusts to its hub: credentials, k3s keys and control. */
 #include "shim/app/doctor/doctor.h"
 
 #include "shim/base/small_file.h"
 #include "sync/enrol/join.h"
 #include "sync/enrol/markers.h"
+#include "sync/rules/gates.h"
 
 #include <fcntl.h>
 
@@ -50,6 +51,25 @@ static void check_settings(struct doctor *doctor, struct rules *rules)
 			     "site replace NAME` cannot restore the cluster");
 }
 
+static void describe_limit(struct doctor *doctor, struct bytes list)
+{
+	if (list.size)
+		findings_say(doctor->findings, FINDING_OK, "hub-manages", "",
+			     "the hub manages only applications in the namespaces %.*s",
+			     (int)list.size, (const char *)list.data);
+	else
+		findings_say(doctor->findings, FINDING_NOTE, "hub-manages",
+			     "To limit the hub of a k3s site, run `kedge setup k3s --hub-manages "
+			     "NAMESPACES`",
+			     "the hub is not limited to applications, so whoever controls it can "
+			     "become root on this site's nodes");
+}
+
+struct rules *doctor_configured_rules(const struct config *config)
+{
+	return load_rules(config, PROFILE_TWIN);
+}
+
 struct rules *doctor_twin_rules(const struct config *config)
 {
 	struct enrol_identity identity = {.profile = PROFILE_TWIN};
@@ -68,8 +88,10 @@ void doctor_credentials(struct doctor *doctor, const struct enrol_identity *iden
 {
 	struct rules *rules = load_rules(doctor->config, identity->profile);
 
-	if (rules)
+	if (rules) {
 		check_settings(doctor, rules);
+		describe_limit(doctor, rules_gates_at(rules, 0)->hub_manages);
+	}
 	rules_free(rules);
 	if (markers_is_replacing(doctor->config->data_dir))
 		findings_say(doctor->findings, FINDING_WARNING, "replacement",

@@ -39,6 +39,8 @@ struct enrol_identity;
 void doctor_credentials(struct doctor *doctor, const struct enrol_identity *identity);
 /* Returns the sync rules, or NULL if they cannot be loaded or the site has no twin. */
 struct rules *doctor_twin_rules(const struct config *config);
+/* The same, whatever the site's profile is. */
+struct rules *doctor_configured_rules(const struct config *config);
 /* sites.c */
 void doctor_sites(struct doctor *doctor);
 

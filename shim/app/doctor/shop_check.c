@@ -4,6 +4,7 @@
 #include "shim/app/doctor/distribution.h"
 #include "shim/app/doctor/failover_check.h"
 #include "shim/app/doctor/k3s_node.h"
+#include "shim/app/doctor/limit_check.h"
 #include "shim/app/doctor/service_check.h"
 #include "shim/app/doctor/setup_check.h"
 #include "shim/app/doctor/shop_judge.h"
@@ -298,6 +299,7 @@ void shop_check(struct machine_survey *survey)
 	check_distribution(&shop);
 	check_certificates(&shop);
 	check_kubernetes(&shop);
+	limit_check_machine(survey, shop.is_ready ? &shop.api : NULL);
 	failover_check(survey, shop.has_credentials ? &shop.api : NULL, shop.is_ready, shop.nodes);
 	json_decref(shop.nodes);
 }

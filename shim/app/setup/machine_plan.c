@@ -82,6 +82,8 @@ static bool check_flags(const struct setup *setup, const struct machine_plan *pl
 		{"--replace-member", plan->is_member && !plan->setup_token,
 		 "on the remaining machine of a pair"},
 		{"--k3s-token-file", !plan->setup_token, "on the first machine"},
+		{"--trust-twin", plan->replaces_site && plan->options.hub_manages[0],
+		 "with --hub-manages and a token from `kedge site replace`"},
 		{"--name", plan->hub_token.size, "with a token from the hub"},
 		{"--name-from", plan->hub_token.size, "with a token from the hub"},
 	};
@@ -114,5 +116,6 @@ void machine_plan_fini(struct machine_plan *plan)
 {
 	json_decref(plan->options.json);
 	json_decref(plan->setup_token);
+	managed_files_fini(&plan->limit_files);
 	explicit_bzero(plan, sizeof(*plan));
 }

@@ -15,6 +15,7 @@ struct machine_plan {
 	struct site_options options;
 	struct upgrade_consent upgrades;
 	struct virtual_ip ip;
+	struct managed_files limit_files; /* see limit_steps.h */
 
 	struct bytes hub_token;	 /* empty: none was given */
 	bool replaces_site;	 /* The hub's token is from `kedge site replace`. */

@@ -11,7 +11,7 @@
 #include "shim/app/setup/setup.h"
 #include "shim/base/buffer.h"
 
-#define MANAGED_FILES_MAX 64
+#define MANAGED_FILES_MAX 72
 #define MANAGED_FILE_BYTES_MAX ((size_t)64 * 1024)
 
 struct managed_file {

@@ -79,17 +79,19 @@ static int64_t changed_ns(const char *path)
 }
 
 /* Each start of the server writes its lock file. */
-bool result_note_stale_server(struct setup *setup)
+bool result_note_stale_server(struct setup *setup, bool limits_hub)
 {
 	char lock[PATH_MAX];
 	int64_t started_ns;
 	bool is_stale;
 
-	if (!invocation_has(setup->call, "--pod-access"))
+	if (!limits_hub && !invocation_has(setup->call, "--hub-manages") &&
+	    !invocation_has(setup->call, "--pod-access"))
 		return true;
 	snprintf(lock, sizeof(lock), "%s/" STORE_LOCK_NAME, setup->config.data_dir);
 	started_ns = changed_ns(lock);
-	is_stale = changed_ns(SERVICE_CONFIG_FILE ".d") > started_ns;
+	is_stale = changed_ns(SERVICE_CONFIG_FILE ".d") > started_ns ||
+		   changed_ns(setup->config.sync_rules) > started_ns;
 	for (size_t i = 0; i < setup->config.drop_ins.gl_pathc; i++)
 		is_stale |= changed_ns(setup->config.drop_ins.gl_pathv[i]) > started_ns;
 	return !is_stale || unit_note_change(setup, "kedge");

@@ -12,7 +12,8 @@
 bool result_check_kedge(struct setup *setup, const struct managed_files *files);
 bool result_check_k3s(struct setup *setup, const struct managed_files *files);
 
-/* With --pod-access, plans a restart if the configuration has changed since the server started. */
-bool result_note_stale_server(struct setup *setup);
+/* With --pod-access or a limit of the hub, plans a restart if the configuration has changed since
+ * the server started. */
+bool result_note_stale_server(struct setup *setup, bool limits_hub);
 
 #endif

@@ -3,6 +3,7 @@
 #include "shim/app/setup/k3s_config.h"
 #include "shim/app/setup/k3s_network.h"
 #include "shim/app/setup/k3s_token.h"
+#include "shim/app/setup/limit_steps.h"
 #include "shim/app/setup/nightly_snapshots.h"
 #include "shim/app/setup/pair_changes.h"
 #include "shim/app/setup/pair_steps.h"
@@ -24,6 +25,22 @@ static const struct step_error used_token = {
 	"see " SETUP_MANUAL "how-to/recover-a-machine.md",
 };
 
+/* k3s creates this directory with mode 0700, but does not change the mode of an existing one. */
+static bool make_server_directory(const struct setup *setup, const struct machine_plan *plan)
+{
+	char path[K3S_PATH_BYTES];
+
+	snprintf(path, sizeof(path), "%s/server", plan->k3s.data_dir);
+	return setup->is_dry_run || !(plan->options.pod_access || plan->options.hub_manages[0]) ||
+	       setup_make_directory(path, 0700);
+}
+
+static bool install(struct setup *setup, const struct machine_plan *plan)
+{
+	return installation_apply_server(setup) && make_server_directory(setup, plan) &&
+	       managed_files_write(setup, &plan->limit_files);
+}
+
 static bool install_and_join(struct setup *setup, const struct machine_plan *plan)
 {
 	struct kedge_step join = {
@@ -35,9 +52,9 @@ static bool install_and_join(struct setup *setup, const struct machine_plan *pla
 	json_t *preview;
 
 	if (!plan->hub_token.size || setup->site[0])
-		return installation_apply_server(setup);
+		return install(setup, plan);
 	preview = kedge_step_output(setup, &join);
-	if (!preview || !installation_apply_server(setup)) {
+	if (!preview || !install(setup, plan)) {
 		json_decref(preview);
 		return false;
 	}
@@ -74,7 +91,7 @@ static bool await_hub(struct setup *setup, const struct machine_plan *plan)
 	if (setup->site[0] && !plan->replaces_site && pair_changes_address(setup, plan))
 		return true;
 	if (kedge_step_await(setup, &status, judge_sync))
-		return k3s_token_verify(setup, plan);
+		return limit_steps_restore(setup, plan) && k3s_token_verify(setup, plan);
 	if (setup->site[0])
 		return setup_fail(
 			"this machine was already the site %s, so the token was not used, but the "
@@ -82,15 +99,6 @@ static bool await_hub(struct setup *setup, const struct machine_plan *plan)
 			"pass the token to `kedge join --replace -`",
 			setup->site);
 	return setup_fail("the site is not in sync with its hub. To see why, run `kedge status`");
-}
-
-/* k3s creates this directory with mode 0700, but does not change the mode of an existing one. */
-static bool make_server_directory(const struct setup *setup, const struct machine_plan *plan)
-{
-	char path[K3S_PATH_BYTES];
-
-	snprintf(path, sizeof(path), "%s/server", plan->k3s.data_dir);
-	return setup->is_dry_run || !plan->options.pod_access || setup_make_directory(path, 0700);
 }
 
 static bool prepare(struct setup *setup, struct machine_plan *plan, struct managed_files *files)
@@ -106,7 +114,8 @@ static bool prepare(struct setup *setup, struct machine_plan *plan, struct manag
 	site_options_describe(setup, &plan->options, files);
 	upgrade_consent_describe(setup, &plan->upgrades, files);
 	nightly_snapshots_describe(setup, files);
-	return k3s_config_describe(setup, plan, files) && managed_files_check(files) &&
+	return limit_steps_describe(setup, plan, &plan->limit_files) &&
+	       k3s_config_describe(setup, plan, files) && managed_files_check(files) &&
 	       result_check_kedge(setup, files) && result_check_k3s(setup, files) &&
 	       virtual_ip_check_free(setup, plan);
 }
@@ -150,14 +159,14 @@ static bool settle_lost_settings(struct setup *setup, const struct machine_plan 
 	return true;
 }
 
-/* The hub comes first, so that a refused token changes no setting.  A pair is created after the
- * files have been written, because they may turn the leader elections of k3s on. */
+/* The hub comes first, so that a refused token changes no setting except the hub's limit.  A pair
+ * is created after the files have been written, because they may turn on k3s's leader elections. */
 static bool apply(struct setup *setup, const struct machine_plan *plan,
 		  const struct managed_files *files)
 {
 	return install_and_join(setup, plan) && pair_steps_join(setup, plan) &&
 	       k3s_token_write(setup, plan) && settle_lost_settings(setup, plan) &&
-	       make_server_directory(setup, plan) && result_note_stale_server(setup) &&
+	       result_note_stale_server(setup, plan->options.hub_manages[0]) &&
 	       upgrade_consent_prepare(setup, &plan->upgrades) &&
 	       managed_files_write(setup, files) && units_reload(setup) &&
 	       pair_steps_create(setup, plan) && unit_bring_up(setup, "kedge") &&

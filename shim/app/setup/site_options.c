@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/setup/site_options.h"
 
+#include "shim/app/doctor/limit_check.h"
 #include "shim/app/machine/host_settings.h"
 #include "shim/app/machine/k3s.h"
 #include "shim/base/plain.h"
@@ -20,7 +21,8 @@ static json_t *read_last_options(const struct setup *setup, bool is_member)
 	{
 		const bool is_of_pair = !strcmp(name, "virtual-ip") || !strcmp(name, "vrrp-id");
 
-		if (is_of_pair ? is_member : !invocation_has(setup->call, "--reset-options"))
+		if (!strcmp(name, "hub-manages") ||
+		    (is_of_pair ? is_member : !invocation_has(setup->call, "--reset-options")))
 			json_object_set(kept, name, value);
 	}
 	json_decref(last);
@@ -45,6 +47,34 @@ static void apply_flags(const struct invocation *call, json_t *json)
 	if (invocation_has(call, "--vrrp-id"))
 		json_object_set_new(json, "vrrp-id",
 				    json_integer(invocation_number(call, "--vrrp-id")));
+}
+
+/* The absence of a limit is not stored, because release 0.5.0 refuses unknown options. */
+static bool choose_limit(const struct setup *setup, bool has_token, json_t *json)
+{
+	const char *list = invocation_text(setup->call, "--hub-manages");
+	const char *stored = json_string_value(json_object_get(json, "hub-manages")), *problem;
+	char present[HUB_LIMIT_BYTES];
+
+	if (!list && limit_read(&setup->config, present) && present[0]) {
+		if (has_token && (!stored || strcmp(stored, present) != 0))
+			return setup_fail("this machine limits its hub to \"%s\", but the token "
+					  "does not. To follow the token, add `--hub-manages %s`",
+					  present, stored ? stored : HUB_LIMIT_NONE);
+		list = present;
+	}
+	list = list ? list : stored;
+	if (!list || !strcmp(list, HUB_LIMIT_NONE)) {
+		json_object_del(json, "hub-manages");
+		return true;
+	}
+	problem = hub_limit_check_list(bytes_of_string(list));
+	if (problem)
+		return setup_fail("--hub-manages %s. Pass a list such as shop,payments, or the "
+				  "word " HUB_LIMIT_NONE,
+				  problem);
+	return !json_object_set_new(json, "hub-manages", json_string(list)) ||
+	       setup_fail("out of memory");
 }
 
 /* The server's own parser judges the values, so that they cannot prevent its restart. */
@@ -83,17 +113,21 @@ bool site_options_load(const struct setup *setup, const json_t *of_token, bool i
 	*options = (struct site_options){
 		.json = of_token ? json_deep_copy(of_token) : read_last_options(setup, is_member),
 		.pod_access_namespaces = "",
+		.hub_manages = "",
 	};
 	apply_flags(setup->call, options->json);
+	if (!choose_limit(setup, of_token, options->json))
+		return false;
 	if (of_token && !json_equal(of_token, options->json))
 		return setup_fail("the options differ from those of the other machine. The token "
 				  "contains the options, so pass only the token");
-	if (json_unpack_ex(options->json, &error, JSON_STRICT, "{s?s s?s s?s s?b s?b s?b s?b s?i}",
-			   "virtual-ip", &options->virtual_ip, "pod-access", &options->pod_access,
-			   "pod-access-namespaces", &options->pod_access_namespaces, "flash",
-			   &options->flash, "metered", &options->metered, "approve-from-hub",
-			   &options->approve_from_hub, "promote-from-hub",
-			   &options->promote_from_hub, "vrrp-id", &options->vrrp_id))
+	if (json_unpack_ex(
+		    options->json, &error, JSON_STRICT, "{s?s s?s s?s s?b s?b s?b s?b s?i s?s}",
+		    "virtual-ip", &options->virtual_ip, "pod-access", &options->pod_access,
+		    "pod-access-namespaces", &options->pod_access_namespaces, "flash",
+		    &options->flash, "metered", &options->metered, "approve-from-hub",
+		    &options->approve_from_hub, "promote-from-hub", &options->promote_from_hub,
+		    "vrrp-id", &options->vrrp_id, "hub-manages", &options->hub_manages))
 		return setup_fail("the options in %s are not those of this release (%s). Upgrade "
 				  "kedge on this machine",
 				  of_token ? "the token" : SITE_OPTIONS_FILE, error.text);
@@ -150,7 +184,9 @@ void site_options_describe(struct setup *setup, const struct site_options *optio
 		setup_say(setup, SETUP_CHOICES,
 			  "Operators at the hub can approve the namespace, CRD and mass deletions "
 			  "that this site holds. These guards therefore do not protect the site "
-			  "from its hub.");
+			  "from its hub.%s",
+			  options->hub_manages[0] ? " They cannot approve what --hub-manages holds."
+						  : "");
 	}
 	if (options->promote_from_hub && options->virtual_ip)
 		describe_promotion(setup, options->virtual_ip, file);

@@ -22,7 +22,8 @@ struct site_options {
 	int vrrp_id;		/* 0: the default */
 	const char *pod_access; /* NULL: off */
 	const char *pod_access_namespaces;
-	int flash; /* The switches have the type that jansson fills in. */
+	const char *hub_manages; /* "": everything */
+	int flash;		 /* The switches have the type that jansson fills in. */
 	int metered;
 	int approve_from_hub;
 	int promote_from_hub;
