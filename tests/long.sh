@@ -73,6 +73,7 @@ part fleet_delivery_etcd env HUB=etcd tests/fleet/delivery.sh
 part fleet_remote env HUB=etcd tests/fleet/remote.sh
 part fleet_command_audit tests/fleet/command_audit.sh
 part fleet_command_audit_etcd env HUB=etcd tests/fleet/command_audit.sh
+part fleet_limits tests/fleet/limits.sh
 part fleet_health tests/fleet/health.sh
 part fleet_differences tests/fleet/differences.sh
 part fleet_hub_restore tests/fleet/hub_restore.sh

@@ -11,7 +11,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 old=$("$root/tests/upgrade/build.sh" 0.5.0) || exit
 HELM=${HELM:-$("$root/tests/fleet/clients/build.sh" helm)/helm} || exit
 export HELM_CACHE_HOME=$work/helm HELM_CONFIG_HOME=$work/helm HELM_DATA_HOME=$work/helm
-LEVEL=pod-security.kubernetes.io/enforce
+LEVEL='pod-security.kubernetes.io/enforce'
 
 berlin() { "$kedge" "$@" --data-dir "$work/berlin/data"; }
 pending() { berlin pending list --output json | jq -rn '[input.pending[].key | ltrimstr("/registry/")] | sort | join(" ")'; }

@@ -7,7 +7,7 @@
 . "$here/scenarios/tutorial.sh" || return
 # shellcheck source=tests/shop/upgrades/lib.sh
 . "$here/upgrades/lib.sh"
-LEVEL=pod-security.kubernetes.io/enforce
+LEVEL='pod-security.kubernetes.io/enforce'
 PRIVILEGED='{restartPolicy: Never, containers: [{name: box, image: "nginx:1.27", securityContext: {privileged: true}}]}'
 
 pending() { on "${1:-$(leader)}" kedge pending list --output json | jq -rn '[input.pending[].key] | sort | join(" ")'; }
