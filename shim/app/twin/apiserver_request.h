@@ -14,7 +14,8 @@ struct apiserver_call {
 	struct bytes body;
 };
 
-/* Returns the HTTP status, or 0 if there is no response.  `response` gets the headers and the body, as far as they fit. */
+/* Returns the HTTP status, or 0 if there is no response.  `response` gets the headers and the
+ * body, as far as they fit. */
 int apiserver_request(const struct apiserver_port *port, const struct apiserver_files *files,
 		      const struct apiserver_call *call, struct buffer *response);
 

@@ -20,7 +20,7 @@ may() { prints yes fleet auth can-i --as "$@"; } # USER ARGUMENTS...
 may_not() { [ "$(fleet auth can-i --as "$@" 2>/dev/null)" = no ]; }
 setting() { "$ETCD_BIN/etcdctl" get /sites.fleet/roles --print-value-only; }
 own_objects() { fleet get clusterroles,validatingadmissionpolicies,validatingadmissionpolicybindings -l kedge.dev/built-in "$@"; }
-last_write() { "$ETCD_BIN/etcdctl" get "/sites.fleet/registry/$1" -w json | jq -e '.kvs[0].mod_revision'; }
+last_write() { "$ETCD_BIN/etcdctl" get "/sites.fleet/registry/$1" -w json | jq -en 'input.kvs[0].mod_revision'; }
 
 create_map() { # USER NAMESPACE METADATA
 	fleet create --as "$1" -n "$2" "$dry" -f - <<<"apiVersion: v1

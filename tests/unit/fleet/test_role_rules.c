@@ -3,9 +3,11 @@
 #include "sync/fleet/objects/role_rules.h"
 #include "tests/unit/fleet/objects.h"
 
-#define ROLE(name, to, fields) "{'metadata':{'name':'" name "','labels':{'to':'" to "'}}," fields "}"
+#define ROLE(name, to, fields) \
+	"{'metadata':{'name':'" name "','labels':{'to':'" to "'}}," fields "}"
 #define SELECTS(to) "'aggregationRule':{'clusterRoleSelectors':[{'matchLabels':{'to':'" to "'}}]}"
-#define RULE(group, resource, verb) "{'apiGroups':['" group "'],'resources':['" resource "'],'verbs':['" verb "']}"
+#define RULE(group, resource, verb) \
+	"{'apiGroups':['" group "'],'resources':['" resource "'],'verbs':['" verb "']}"
 #define SECRETS RULE("", "secrets", "get")
 #define CUSTOM RULE("example.com", "*", "*")
 
