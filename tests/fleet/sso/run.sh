@@ -83,11 +83,11 @@ check_audit() {
 	request 'configmaps/prices?dryRun=All' -X DELETE -d '{}' -H 'X-Forwarded-For: 192.0.2.99' >/dev/null
 	check "a deletion's body overrides its dry run" ends_with 1 NotFound fleet -n shop get configmap prices
 	check "so it is recorded" records "$log" "$who delete configmaps/shop/prices done .*"
-	check "with the address of the connection" prints 127.0.0.1 jq -sr last.source "$log"
+	check "with the address of the connection" prints 127.0.0.1 jq -r 'select(.verb == "delete" and .result == "done").source' "$log"
 	request 'configmaps?fieldManager=dryRun=All' -d '{"metadata": {"name": "real"}}' >/dev/null
 	check "another parameter is no dry run" records "$log" "$who create configmaps/shop/real done .*"
 	request configmaps -d @- <<<"{\"metadata\": {\"name\": \"odd\\n\\\"$(printf %0200000d 0)\\u0000\"}}" >/dev/null
-	check "a huge name with control characters is one entry" eventually prints '422 Invalid' jq -sr last.result "$log"
+	check "a huge name with control characters is one entry" eventually prints '422 Invalid' jq -r 'select(.object | contains("/odd")).result' "$log"
 	fleet -n shop delete configmap real --as bob --as-group oidc:support >/dev/null
 	check "impersonation names both users" records "$log" 'kedge-admin delete configmaps/shop/real done \(fleet, as bob\)'
 	as "$ann" fleet create --raw '/apis/commands.kedge.dev/v1alpha1/placements/shop/approve?revision=r1' -f - <<<'{}' 2>/dev/null

@@ -58,7 +58,8 @@ check "the DNS Service corrects the guess" passes --service-cluster-ip-range=10.
 check "a given range is used" passes --service-cluster-ip-range=10.43.9.0/24,fd00::/120 berlin \
 	--service-cluster-ip-range 10.43.9.1/24,fd00::/120
 check "and is remembered" passes --service-cluster-ip-range=10.43.9.0/24,fd00::/120 berlin
-check "further flags are passed on" passes --v=2 berlin --kube-apiserver-arg --v=2 --kube-apiserver-arg audit-log-path=-
+check "further flags are passed on" passes --v=2 berlin --kube-apiserver-arg --v=2 --kube-apiserver-arg audit-log-path=- \
+	--audit-log-path "$work/audit.log"
 check "also without dashes" has_flag --audit-log-path=-
 check "an audit flag replaces kedge's policy" omits audit-policy-file cat "$work/flags"
 check "with a warning if nothing is audited" ends_with 0 'nothing is audited' twin berlin --kube-apiserver-arg audit_log_maxage=1 -- true

@@ -121,7 +121,8 @@ test_audit() {
 	for name in exec attach portforward log; do
 		check "the audit log has $name" jq -es "any(.object == \"pods/shop/web/$name\" and .result == \"done\")" "$log"
 	done
-	check "it has refused sessions" jq -es 'any(.object == "pods/default/web/exec" and .result != "done")' "$log"
+	check "RBAC refuses a session" ends_with 1 Forbidden twin --as nobody get --raw /api/v1/namespaces/shop/pods/web/exec
+	check "which is recorded" eventually jq -es 'any(.object == "pods/shop/web/exec" and .result != "done")' "$log"
 	check "it has no arguments" omits 'printf|started' cat "$log"
 }
 
