@@ -12,6 +12,7 @@ spec:
   replicas: {{ $replicas }}
   {{- /* A hub is not ready until it has reached etcd, so an update with wrong settings leaves the old hubs running. */}}
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 1}}
+  minReadySeconds: 5
   selector:
     matchLabels: {{- include "kedge.selector" $component | nindent 6 }}
   template:
