@@ -27,8 +27,8 @@ enum err batch_check_cell(struct bytes cell, char problem[ENROL_PROBLEM_BYTES])
 	if (!utf8_is_valid(slice_until(cell, '.')))
 		return problem_say(
 			problem, ERR_MALFORMED,
-			"the text is not UTF-8, but probably Windows-1252. Names and "
-			"labels must be ASCII: replace letters with accents, and no-break spaces");
+			"the text is not UTF-8, but probably Windows-1252. Use only ASCII in names "
+			"and labels. To omit a column, list the others in --labels");
 	snprintf(text, sizeof(text), "%.*s", SHOWN(cell));
 	if (!fnmatch("[Ee]+[0-9]*", text + strspn(text, "0123456789.,"), 0))
 		return problem_say(
