@@ -247,11 +247,11 @@ static void test_bad_flags_are_named_with_their_mend(void **state)
 	expect_problem(f, (char **)(const char *[]){"--data-dir", NULL}, "needs an argument");
 	expect_problem(f, (char **)(const char *[]){"stray", NULL},
 		       "\"stray\" is not a valid flag");
-	expect_problem(f, (char **)(const char *[]){"--max-txn-ops=-1", NULL}, "0 to 4294967295");
+	expect_problem(f, (char **)(const char *[]){"--max-txn-ops=-1", NULL}, "such as 128");
 	expect_problem(f, (char **)(const char *[]){"--client-cert-auth=maybe", NULL},
 		       "true or false");
 	expect_problem(f, (char **)(const char *[]){"--grpc-keepalive-timeout=soon", NULL},
-		       "such as 5s");
+		       "such as 20s");
 	expect_problem(f, (char **)(const char *[]){"--auto-compaction-mode=daily", NULL},
 		       "periodic or revision");
 	expect_problem(f, (char **)(const char *[]){"--listen-client-urls=http://[::1]:1", NULL},
