@@ -14,6 +14,7 @@
 #include "sync/engine/incarnation/horizon.h"
 #include "sync/engine/incarnation/memory.h"
 #include "sync/engine/incarnation/proofs.h"
+#include "sync/engine/peer/host_fields.h"
 #include "sync/engine/peer/site_rules.h"
 #include "sync/engine/resync/rollback.h"
 
@@ -90,9 +91,7 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 	rules_hash(engine->config.ledger.rules, hello->rules_hash);
 	if (is_answer)
 		say_log(engine, peer, hello);
-	else if (engine->config.host.say_revocations)
-		engine->config.host.say_revocations(engine->config.host.context, &revocations);
-	hello->revocations = buffer_bytes(&revocations);
+	host_fields_write(peer, &revocations, hello);
 	site_holds_write_hello(engine, hello);
 	peer->is_answered |= is_answer;
 	arena_init(&arena, KEY_ARENA_BYTES);
@@ -263,14 +262,6 @@ static bool is_welcome(struct engine_peer *peer, const struct hello *hello)
 	return false;
 }
 
-static bool hear_revocations(struct engine_peer *peer, const struct hello *hello)
-{
-	const struct engine_host *host = &peer->engine->config.host;
-
-	return !host->hear_revocations ||
-	       host->hear_revocations(host->context, peer, hello->revocations);
-}
-
 static void hear_identity(struct engine_peer *peer, const struct hello *hello)
 {
 	peer->actor = peer->status.actor = hello->self;
@@ -405,7 +396,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	enum err e;
 
 	heed_life(peer);
-	if (!is_welcome(peer, hello) || !hear_revocations(peer, hello))
+	if (!is_welcome(peer, hello) || !host_fields_admit(peer, hello))
 		return;
 	hear_identity(peer, hello);
 	while ((twin = find_twin(peer)) && is_settled_by_turn(peer, twin))
