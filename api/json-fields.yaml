@@ -75,6 +75,7 @@ outputs:
           While disconnected, the [step that failed](../how-to/manage-sites.md#find-out-why-a-site-cannot-connect):
           `dns`, `proxy`, `tcp`, `tls` or `admission`. Absent while sync is paused, and right after an established
           connection was lost.
+        known-addresses: The hub's addresses in the order in which the site tries them, if there are several
         proxy: The address of the HTTP proxy in use
         etcd-prefix: The key prefix under which the site found its Kubernetes objects
         nothing-travels: >-
@@ -87,6 +88,7 @@ outputs:
         sync-listen: The address on which the hub accepts sites
         twin-store: >-
           How commands reach the store that has the twins: `endpoints`, and with TLS the paths `cacert`, `cert` and `key`
+        sync-advertise: The option of that name, if it is set
         hub: At a hub on etcd, the hub's name
         etcd: At a hub on etcd, `good` (healthy), `not asked yet`, or the error
         complete: >-
@@ -97,6 +99,7 @@ outputs:
         other-hubs: The `sites`, `conflicts` and `held` counts of each other `hub`
         unreadable-sites: The sites whose data the hub cannot read
         rules-differ: Present while the hubs have different rule files
+        addresses-differ: Present while the hubs have different values of `sync-advertise`
         stray-key: A message that names a key in etcd that belongs to no site
         etcd-restored, after-restore: The time of an unconfirmed restore of etcd, and what to do
       rows for sites and peers:
@@ -105,6 +108,9 @@ outputs:
         status: The [state of replication](#replication-states)
         state: An older form of `status`
         engine, failure: The state of the sync engine, normally `ready`, and the cause if it has failed
+        hub-addresses: >-
+          Whether the site has [the hub's addresses](../how-to/manage-sites.md#change-the-hubs-addresses): `current`,
+          `outdated` or `unknown`. Absent at a single hub that advertises nothing.
         invited: True while the site has a token that it has not used
         paused: True while sync is paused
         link, linked-since: The peer's address, and when the connection was established
@@ -216,6 +222,7 @@ outputs:
         cluster: The ID of the cluster whose data the site shares
         added, joined: When the site was added, and when it joined
         tokenExpires, certificateExpires: When its join token and its certificate expire
+        hubAddresses: The site's `hub-addresses` in `kedge status`, if the hub is running
         key, serial: The fingerprint of the site's key, and the serial number of its certificate
 
   kedge conflicts list:

@@ -50,6 +50,8 @@ listen-admin-urls: http://127.0.0.1:2391
 # Sync between sites. sync-listen makes this server a hub. Run `kedge site add NAME` on the hub to invite a
 # site, and `kedge join -` on the site to accept the invitation.
 #sync-listen: 0.0.0.0:2390
+# The addresses at which sites reach this hub. Connected sites learn them.
+#sync-advertise: hub-a.example.com:2390,hub-b.example.com:2390
 #sync-rules: /etc/kedge/rules.yaml
 #sync-bandwidth-bytes: 1000000
 

@@ -108,7 +108,7 @@
 
 /* --- links ------------------------------------------------------------------------------------ */
 #define LINK_SITES_DEFAULT PEERS_MAX  /* streams from edges at once, some 150 kB each */
-#define LINK_HUBS_MAX 16	      /* to dial, in order of preference */
+#define LINK_HUBS_MAX 20	      /* to dial, in order of preference */
 #define LINK_NAME_BYTES_MAX 255	      /* a certificate's common name */
 #define LINK_SERIAL_BYTES_MAX 20      /* a certificate's serial number (RFC 5280) */
 #define LINK_ADDRESS_BYTES 256	      /* host:port; a name has 253 characters at most */
@@ -123,6 +123,7 @@
 #define LINK_BACKOFF_MS_MIN 1000	/* between dials, with jitter, doubling ... */
 #define LINK_BACKOFF_MS_MAX 10000	/* ... up to this: people wait for a link that is back */
 #define LINK_DIAL_MS 20000	      /* from a dial to the link being up; TLS over a slow uplink */
+#define LINK_BRIEF_DIAL_MS 4000 /* the same for a fallback address, early in an outage */
 #define LINK_DIAL_ADDRESSES_MAX 8 /* of one name that each get that much time */
 #define LINK_CLOSE_MS 1000	      /* for the reason to get through to the peer */
 #define LINK_STREAMS_PER_CONNECTION 2 /* a link or an Enrol, and one whose end is on its way */

@@ -37,6 +37,7 @@ part pair_site_key tests/pair/site_key.py build/kedge --long
 part pair_identity tests/pair/identity.py build/kedge --long
 part health tests/faults/unattended/health.py build/kedge --long
 # shellcheck disable=SC2016
+part hub_addresses bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests/sync/hub/addresses.py build/kedge'
 part machine_reports bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests/sync/hub/machine_reports.py build/kedge'
 part site_recovery bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub/recovery.py build/kedge --long'
 part problem_views tests/faults/unattended/views.py build/kedge --long

@@ -104,6 +104,7 @@ part hub_restored tests/sync/hub/restored.sh
 part site_recovery tests/sync/hub/recovery.py build/kedge
 part lost_owners tests/sync/hub/lost_owners.py build/kedge
 part hub_reports tests/sync/hub/reports.sh
+part hub_addresses tests/sync/hub/addresses.py build/kedge tokens
 part machine_reports tests/sync/hub/machine_reports.py build/kedge shared_etcd changes identities proxy unprivileged
 part site_owned tests/sync/hub/site_owned.sh
 part twin_launcher tests/fleet/twin/launcher.sh

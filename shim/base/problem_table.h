@@ -82,6 +82,9 @@ enum severity {
 	X(SITE_NOT_RENEWED, "KedgeSiteNotRenewed", WARNING, \
 	  "Check that the site connects, and that its clock is right. Its log says why a " \
 	  "renewal fails.") \
+	X(SITES_LACK_ADDRESSES, "KedgeSitesLackAddresses", WARNING, \
+	  "`kedge site list` shows the sites. A site learns the addresses when it connects, if " \
+	  "it runs kedge 0.6.0 or later and its address was not chosen at the site.") \
 	X(OLD_KEY_VALID, "KedgeOldKeyValid", WARNING, \
 	  "Keep the former member off. The site changes its key by itself when it reaches the " \
 	  "hub, if the hub and both members run kedge 0.6.0 or later.") \

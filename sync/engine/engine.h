@@ -110,6 +110,9 @@ struct engine_host {
 	 * returns false, the hello is ignored, and the host closes the link. */
 	void (*say_revocations)(void *context, struct buffer *revocations);
 	bool (*hear_revocations)(void *context, struct engine_peer *peer, struct bytes revocations);
+	/* The same for hello.hub_addresses.  The engine borrows the result for one message. */
+	struct bytes (*send_addresses)(void *context, struct engine_peer *peer);
+	void (*receive_addresses)(void *context, struct engine_peer *peer, struct bytes addresses);
 	/* A hub's decision has an outcome.  If NULL, the engine exchanges no reports of held
 	 * changes (site_holds.h, held_reporter.h). */
 	void (*hub_decided)(void *context, const struct held_decision *decision);
@@ -214,7 +217,7 @@ void engine_hold_next(struct engine *engine);
 void engine_compare(struct engine *engine, struct engine_peer *peer);
 /* The same for GROUP_CORE, for peer_status.check; not while the peer has more to tell. */
 void engine_check(struct engine *engine, struct engine_peer *peer);
-/* The host has new revocations or rules: sends them to all peers. */
+/* The host has new revocations, addresses or rules: sends them to all peers. */
 void engine_repeat_hello(struct engine *engine);
 
 /* --- what it knows -------------------------------------------------------------------------- */

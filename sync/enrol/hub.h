@@ -8,6 +8,7 @@
  *	sites.txt	the list: text for people, read again when it changed
  *	sites.agreed	of several hubs: "revision: N", and their list as this one saw it last
  *	sites.epoch	of several hubs: changes when their list was restored (recovery.h)
+ *	advertise	the option sync-advertise of the last start, for `kedge site`
  *	enrol.lock	held while one of them is changed
  *
  * The list alone says who may come: a certificate is admitted whose serial number names the key
@@ -30,6 +31,7 @@
 #include "shim/base/buffer.h"
 #include "shim/base/err.h"
 #include "sync/causal/dot.h"
+#include "sync/enrol/address_list.h"
 #include "sync/enrol/batch.h"
 #include "sync/rules/rules.h"
 
@@ -104,6 +106,11 @@ struct enrol_invitation {
  * and what the hub has of the site comes down to the new one.  Prints the token. */
 enum err enrol_hub_add(struct enrol_hub *hub, const struct enrol_invitation *invitation,
 		       struct buffer *token, char problem[ENROL_PROBLEM_BYTES]);
+/* Sets the addresses for invitations that have none.  With an empty list, such an invitation gets
+ * those of the latest token. */
+enum err enrol_hub_set_default_addresses(const char *data_dir, const struct address_list *list,
+					 char problem[ENROL_PROBLEM_BYTES]);
+void enrol_hub_latest_addresses(struct enrol_hub *hub, struct address_list *ret_list);
 /* Its certificates and tokens are void from now on. */
 enum err enrol_hub_remove(struct enrol_hub *hub, const char *name, int64_t now_s,
 			  char problem[ENROL_PROBLEM_BYTES]);

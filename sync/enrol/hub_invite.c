@@ -10,6 +10,8 @@
 #include <openssl/rand.h>
 #include <stdio.h>
 
+#define ADVERTISE_FILE "advertise"
+
 enum err hub_check_namespaces(const char *namespaces, enum rules_profile profile,
 			      char problem[ENROL_PROBLEM_BYTES])
 {
@@ -48,20 +50,64 @@ static enum err check_invitation(const struct enrol_invitation *invitation,
 	return hub_check_clock(invitation->now_s, problem);
 }
 
-/* Those that are given, and they are kept for the next token. */
-static enum err take_addresses(const struct enrol_invitation *invitation, struct site_list *list,
+static enum err load_defaults(const char *sync_dir, struct address_list *list,
+			      char problem[ENROL_PROBLEM_BYTES])
+{
+	struct buffer text = BUFFER_INIT(ADDRESS_LIST_TEXT_BYTES);
+	bool found;
+	enum err e = file_read(sync_dir, ADVERTISE_FILE, &text, &found, problem);
+
+	address_list_parse(list, buffer_bytes(&text), ENROL_ADDRESSES_MAX);
+	buffer_fini(&text);
+	return e;
+}
+
+enum err enrol_hub_set_default_addresses(const char *data_dir, const struct address_list *list,
+					 char problem[ENROL_PROBLEM_BYTES])
+{
+	char sync_dir[PATH_BYTES], text[ADDRESS_LIST_TEXT_BYTES], before[ADDRESS_LIST_TEXT_BYTES];
+	struct address_list stored;
+	enum err e = load_defaults(folder_of(data_dir, sync_dir), &stored, problem);
+
+	address_list_print(list, text);
+	if (!e && !strcmp(text, address_list_print(&stored, before)))
+		return ERR_OK;
+	e = folder_make(data_dir, false, sync_dir, problem);
+	return e ? e : file_replace(sync_dir, ADVERTISE_FILE, bytes_of_string(text), problem);
+}
+
+void enrol_hub_latest_addresses(struct enrol_hub *hub, struct address_list *ret_list)
+{
+	ret_list->count = 0;
+	pthread_mutex_lock(&hub->lock);
+	for (size_t i = 0; i < hub->list.address_count; i++)
+		address_list_add(ret_list, hub->list.addresses[i]);
+	pthread_mutex_unlock(&hub->lock);
+}
+
+/* The list of sites keeps the addresses for the next token. */
+static enum err take_addresses(const struct enrol_invitation *invitation, struct hub_change *change,
 			       char problem[ENROL_PROBLEM_BYTES])
 {
-	if (!invitation->address_count && !list->address_count)
+	struct site_list *list = &change->draft;
+	struct address_list defaults = {.count = 0};
+	enum err e = invitation->address_count
+			     ? ERR_OK
+			     : load_defaults(change->hub->folder, &defaults, problem);
+	size_t count = invitation->address_count + defaults.count;
+
+	if (e)
+		return e;
+	if (!count && !list->address_count)
 		return problem_say(problem, ERR_MALFORMED,
 				   "cannot create a token: the hub's address is not known. Pass "
 				   "--address HOST:PORT, at which sites reach this hub. Later "
 				   "tokens reuse that address");
-	if (invitation->address_count)
+	if (count)
 		list->address_count = 0;
-	for (size_t i = 0; i < invitation->address_count; i++)
+	for (size_t i = 0; i < count; i++)
 		snprintf(list->addresses[list->address_count++], ENROL_ADDRESS_BYTES_MAX + 1, "%s",
-			 invitation->addresses[i]);
+			 defaults.count ? defaults.at[i] : invitation->addresses[i]);
 	return ERR_OK;
 }
 
@@ -237,7 +283,7 @@ static enum err invite(struct enrol_hub *hub, const struct enrol_invitation *inv
 	enum err e = hub_change_begin(hub, &change, problem);
 
 	if (!e)
-		e = take_addresses(invitation, &change.draft, problem);
+		e = take_addresses(invitation, &change, problem);
 	if (!e)
 		e = make_token(&change, invitation, verifier, token, problem);
 	if (!e)

@@ -4,6 +4,7 @@
 #include "sync/enrol/join.h"
 
 #include "shim/store/files/datadir.h"
+#include "sync/enrol/address_book.h"
 #include "sync/enrol/box.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/identity.h"
@@ -207,6 +208,9 @@ static enum err save(const struct joining *joining, const struct identity_file *
 	if (!e)
 		e = file_remove(joining->folder, SITE_KEYS_FILE, joining->problem);
 	if (!e)
+		e = address_book_reset(joining->folder, &identity->about,
+				       joining->options->pins_addresses, joining->problem);
+	if (!e)
 		box_let_in(joining->options->data_dir);
 	folder_unlock(lock);
 	return e;
@@ -296,6 +300,8 @@ static enum err move_locked(const char *folder, const char *const *addresses, si
 	}
 	if (!e)
 		e = identity_save(folder, &identity, problem);
+	if (!e)
+		e = address_book_reset(folder, about, true, problem);
 	identity_fini(&identity);
 	return e;
 }

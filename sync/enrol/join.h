@@ -36,6 +36,7 @@ typedef enum err enrol_call_fn(const char *address, struct bytes ca_pem, struct 
 struct join_options {
 	const char *data_dir; /* made when missing */
 	bool replace;	      /* though the folder is a site already */
+	bool pins_addresses;  /* The operator chose them at the site (address_book.h). */
 	int64_t now_s;
 	enrol_call_fn *call; /* tried with each address of the token until one answers */
 };

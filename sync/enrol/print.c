@@ -6,8 +6,15 @@
 #include "sync/enrol/list.h"
 #include "sync/enrol/text.h"
 
-static bool put_row(const struct enrol_site *site, struct text_table *table)
+static const char *addresses_of(const struct enrol_site *site, const json_t *addresses)
 {
+	return json_string_value(json_object_get(addresses, site->name));
+}
+
+static bool put_row(const struct enrol_site *site, const json_t *addresses,
+		    struct text_table *table)
+{
+	const char *state = addresses_of(site, addresses);
 	bool is_invited = site->state == SITE_INVITED, is_removed = site->state == SITE_REMOVED;
 	int64_t since_s = is_removed ? site->removed_s : site->joined_s;
 	char since[TIME_TEXT_BYTES], until[TIME_TEXT_BYTES];
@@ -18,25 +25,28 @@ static bool put_row(const struct enrol_site *site, struct text_table *table)
 		table, (const char *[]){site->name, list_state_words[site->state],
 					rules_profile_words[site->profile], since,
 					is_removed ? "-" : until,
-					site->namespaces[0] ? site->namespaces : "all", NULL});
+					site->namespaces[0] ? site->namespaces : "all",
+					!state && json_object_size(addresses) ? "-" : state, NULL});
 }
 
-enum err enrol_print_table(const struct enrol_site *sites, size_t count)
+enum err enrol_print_table(const struct enrol_site *sites, size_t count, const json_t *addresses)
 {
 	struct text_table table;
 	bool ok;
 
 	text_table_init(&table, stdout);
-	ok = text_table_add_row(&table,
-				(const char *[]){"SITE", "STATE", "PROFILE", "SINCE",
-						 "TOKEN/CERTIFICATE EXPIRES", "NAMESPACES", NULL});
+	ok = text_table_add_row(
+		&table,
+		(const char *[]){"SITE", "STATE", "PROFILE", "SINCE", "TOKEN/CERTIFICATE EXPIRES",
+				 "NAMESPACES", json_object_size(addresses) ? "HUB-ADDRESSES" : NULL,
+				 NULL});
 	for (size_t i = 0; ok && i < count; i++)
-		ok = put_row(&sites[i], &table);
+		ok = put_row(&sites[i], addresses, &table);
 	text_table_fini(&table);
 	return ok ? ERR_OK : fault(ERR_NOMEM, "the site list");
 }
 
-static void put_object(const struct enrol_site *site, struct out *out)
+static void put_object(const struct enrol_site *site, const char *addresses, struct out *out)
 {
 	char hex[2 * ENROL_KEY_BYTES + 1];
 
@@ -57,12 +67,15 @@ static void put_object(const struct enrol_site *site, struct out *out)
 	}
 	if (site->state == SITE_REMOVED)
 		out_time(out, "removed", site->removed_s * 1000);
+	if (addresses)
+		out_json(out, "hubAddresses", json_string(addresses));
 	out_end(out);
 }
 
-void enrol_print_json(const struct enrol_site *sites, size_t count, struct out *out)
+void enrol_print_json(const struct enrol_site *sites, size_t count, const json_t *addresses,
+		      struct out *out)
 {
 	out_init_compact(out, json_array());
 	for (size_t i = 0; i < count; i++)
-		put_object(&sites[i], out);
+		put_object(&sites[i], addresses_of(&sites[i], addresses), out);
 }

@@ -21,8 +21,9 @@ struct mirrors;
 
 struct sync_options {
 	const char *data_dir;
-	const char *database; /* path of its file */
-	const char *listen;   /* host:port for sites: this is a hub; "": it is none */
+	const char *database;  /* path of its file */
+	const char *listen;    /* host:port for sites: this is a hub; "": it is none */
+	const char *advertise; /* the option sync-advertise; NULL or "": none */
 	/* Load balancers that may send the PROXY protocol to `listen`, see struct links_config. */
 	const char *proxy_protocol_from;
 	/* May include the socket for `listen`; NULL: none. */

@@ -35,6 +35,7 @@ void edge_open_again(struct sync_daemon *daemon)
 		log_error("sync: cannot read the site's identity", LOG_STRING("error", problem));
 	enrol_self_identity(daemon->self, &daemon->identity);
 	key_change_load(daemon);
+	learned_addresses_load(daemon);
 	retry_add(daemon, &enrolled);
 }
 
@@ -45,6 +46,7 @@ struct renewal_call {
 	struct loop_job job;
 	struct sync_daemon *daemon;
 	struct renewal_requests requests;
+	struct address_book book;
 	struct buffer answer;
 	struct enrol_credentials pem;
 	enum err e;
@@ -55,18 +57,20 @@ struct renewal_call {
 static enum err call_hubs(struct renewal_call *call, const struct buffer *request,
 			  char why[ENROL_PROBLEM_BYTES])
 {
-	const struct enrol_identity *identity = &call->daemon->identity;
+	const struct address_book *book = &call->book;
 	const atomic_bool *is_over = &call->daemon->is_stopping;
 	char problem[ENROL_PROBLEM_BYTES];
 	enum err result = ERR_TIMEOUT;
 
 	why[0] = 0;
-	for (size_t i = 0; result && i < identity->hub_count && !*is_over; i++) {
-		enum err e = join_call_within(JOIN_CALL_MS, is_over, identity->hubs[i],
+	for (size_t i = 0; result && i < book->all.count && !*is_over; i++) {
+		enum err e = join_call_within(JOIN_CALL_MS, is_over, book->all.at[i],
 					      bytes_of_string(call->pem.ca), buffer_bytes(request),
 					      &call->answer, problem);
 
-		if (e == ERR_TIMEOUT && why[0])
+		/* A fallback may lead to a server that is not the hub. */
+		if ((e == ERR_TIMEOUT && why[0]) ||
+		    (e == ERR_STORAGE && i >= book->preferred_count))
 			continue;
 		result = e;
 		memcpy(why, problem, sizeof(problem));
@@ -127,6 +131,7 @@ static enum err start_renewal(struct sync_daemon *daemon)
 	if (!call)
 		return fault(ERR_NOMEM, "a renewal");
 	call->daemon = daemon;
+	call->book = daemon->addresses.book;
 	call->job = (struct loop_job){.work = send_requests, .done = renewed};
 	call->answer = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX);
 	e = enrol_self_credentials(daemon->self, &call->pem) ? ERR_OK : ERR_NOMEM;
@@ -176,6 +181,7 @@ void edge_tick(struct sync_daemon *daemon)
 	    seen.now_ms - daemon->renewal.tried_ms > RENEWAL_PATIENCE_MS)
 		daemon->renewal.from_ms = 0; /* though it went well lately */
 	seen.is_due |= key_change_tick(daemon);
+	learned_addresses_tick(daemon);
 	registry_tick(daemon);
 	retry_tick(daemon);
 	replacement_tick(daemon);

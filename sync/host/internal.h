@@ -12,6 +12,7 @@
 #include "sync/host/dates.h"
 #include "sync/host/events.h"
 #include "sync/host/key_change.h"
+#include "sync/host/learned_addresses.h"
 #include "sync/host/pair_role.h"
 #include "sync/host/pause.h"
 #include "sync/host/registry.h"
@@ -107,6 +108,7 @@ struct sync_daemon {
 	struct enrol_hub *hub;
 	struct enrol_self *self;
 	struct enrol_identity identity;
+	struct learned_addresses addresses;
 	struct registry registry;
 	char hub_state[LINK_PROBLEM_BYTES]; /* how it goes with the hub, in words */
 	char refusal[LINK_PROBLEM_BYTES];   /* refusal.h */

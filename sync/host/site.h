@@ -91,6 +91,10 @@ struct sync_conn {
 	struct held_reports held_reports;
 	struct health_pace health_pace;
 	struct access_channel *access; /* NULL until pod access is used on this link */
+	/* At a hub: the addresses that the site knows, or NULL before its hello; and a checksum of
+	 * those that were last sent to it. */
+	char *known_addresses;
+	uint32_t sent_addresses;
 };
 
 /* root_watch.h */

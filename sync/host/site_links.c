@@ -85,6 +85,7 @@ void sync_site_down(struct link *link)
 	list_remove(&conn->node);
 	conn->site->away_from_ms = daemon_now_ms();
 	conn->site->is_overlaid = false;
+	free(conn->known_addresses);
 	free(conn);
 }
 

@@ -251,6 +251,8 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 	if (daemon->is_hub) {
 		out_format(out, "role", "hub");
 		out_format(out, "sync-listen", "%s", daemon->options.listen);
+		if (daemon->options.advertise[0])
+			out_format(out, "sync-advertise", "%s", daemon->options.advertise);
 	} else {
 		out_format(out, "role", "site");
 		out_format(out, "site", "%s", daemon->identity.name);
@@ -264,6 +266,8 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 		if (links_next_dial_ms(daemon->links) > LINK_BACKOFF_MS_MAX)
 			out_format(out, "next-attempt", "in %lld s; `kedge resume` connects now",
 				   (long long)links_next_dial_ms(daemon->links) / 1000);
+		if (daemon->addresses.book.all.count > 1)
+			out_format(out, "known-addresses", "%s", daemon->addresses.text);
 		if (links_proxy(daemon->links))
 			out_format(out, "proxy", "%s", links_proxy(daemon->links));
 		if (daemon->registry.prefix[0])

@@ -86,7 +86,7 @@ static bool is_other_state(const struct site_card *a, const struct site_card *b)
 	       a->root_is_equal != b->root_is_equal || !a->root_ms != !b->root_ms ||
 	       !a->held_at_site != !b->held_at_site || !a->held != !b->held ||
 	       a->health != b->health || a->namespaces_sum != b->namespaces_sum ||
-	       strcmp(a->version, b->version) != 0 ||
+	       strcmp(a->version, b->version) != 0 || a->hub_addresses != b->hub_addresses ||
 	       strcmp(a->hub_manages.text, b->hub_manages.text) != 0 ||
 	       strcmp(a->problems.text, b->problems.text) != 0 ||
 	       strcmp(a->service_ranges.text, b->service_ranges.text) != 0;

@@ -7,6 +7,7 @@
 #define SYNC_HUB_HUB_H
 
 #include "sync/host/internal.h"
+#include "sync/hub/advertise.h"
 #include "sync/hub/cards.h"
 #include "sync/hub/etcd/hub_etcd.h"
 #include "sync/hub/fleet.h"
@@ -21,6 +22,7 @@ struct sync_hub {
 	struct list joins; /* waiting requests; the first one is being answered */
 	bool list_changed; /* the list of sites has changed since the last sites_tick() */
 	struct cards cards;
+	struct advertise advertise;
 	struct site_records *records; /* NULL before sites_open() */
 	json_t *report_rates;	      /* private to site_reports.c */
 	sync_witness_fn *witness;     /* NULL: this hub is not a witness */

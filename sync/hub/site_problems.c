@@ -6,6 +6,7 @@
 #include "shim/output/health_problems.h"
 #include "shim/output/machine_report.h"
 #include "sync/host/internal.h"
+#include "sync/hub/advertise.h"
 #include "sync/hub/site_reports.h"
 #include "sync/inspect/advice.h"
 
@@ -294,6 +295,7 @@ void site_problems_fill_card(const struct fleet *fleet, const struct fleet_site 
 	problems_init(&problems, PROBLEMS_NAMES_ONLY);
 	is_reported = collect(fleet, site, &problems);
 	memcpy(card->version, site->version, sizeof(card->version));
+	card->hub_addresses = advertise_state(fleet->hub, site->enrolled.name);
 	card->problems = problems_summarize(&problems);
 	if (!is_reported && !card->linked_since_ms)
 		card->health = CARD_NOT_CONNECTED;

@@ -5,7 +5,8 @@
  * (etcd/shared_records.h).  Each hub has a copy in memory, which follows the writes of other hubs
  * within seconds.  The record of a site is deleted when the site is removed.
  *
- * The members "cluster" and "written-ms" belong to this module, and "machines" to site_reports.h.
+ * The members "cluster" and "written-ms" belong to this module, "machines" to site_reports.h, and
+ * "hub-addresses" to advertise.h.
  *
  * Ownership: site_records_open(), site_records_stop(), and site_records_free() after the loop.
  * Threads: the daemon's loop, which never waits for a write. */

@@ -142,6 +142,28 @@ static bool append_claim(const char *data_dir, struct buffer *request)
 	return buffer_append(request, bytes_of(packed, size));
 }
 
+/* A failover waits for the answer, so each request tries only one of the fallbacks, in turn. */
+static enum err call_hub(const struct address_book *book, const char *ca, struct bytes request,
+			 struct buffer *answer, char problem[SYNC_PROBLEM_BYTES])
+{
+	static atomic_size_t turn;
+	size_t fallback_count = book->all.count - book->preferred_count;
+	char ignored[ENROL_PROBLEM_BYTES];
+	enum err e = ERR_TIMEOUT;
+
+	for (size_t i = 0; e && i < book->preferred_count; i++)
+		e = join_call_within(WAIT_MS, NULL, book->all.at[i], bytes_of_string(ca), request,
+				     answer, problem);
+	if (!e || !fallback_count)
+		return e;
+	e = join_call_within(WAIT_MS, NULL,
+			     book->all.at[book->preferred_count + turn % fallback_count],
+			     bytes_of_string(ca), request, answer, ignored);
+	if (e)
+		turn++;
+	return e;
+}
+
 bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question,
 		      struct buffer *answer, char problem[SYNC_PROBLEM_BYTES])
 {
@@ -149,6 +171,7 @@ bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question
 	struct enrol_credentials pem = {0};
 	struct enrol_identity identity = {.hub_count = 0};
 	struct enrol_self *self = NULL;
+	struct address_book book;
 	enum err e = enrol_self_open(data_dir, &self, problem);
 
 	if (!e && !self)
@@ -164,9 +187,9 @@ bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question
 			    ? ERR_TIMEOUT
 			    : daemon_say(problem, "out of memory");
 	}
-	for (size_t i = 0; e && i < identity.hub_count; i++)
-		e = join_call_within(WAIT_MS, NULL, identity.hubs[i], bytes_of_string(pem.ca),
-				     buffer_bytes(&request), answer, problem);
+	address_book_load(data_dir, &identity, &book);
+	if (e == ERR_TIMEOUT)
+		e = call_hub(&book, pem.ca, buffer_bytes(&request), answer, problem);
 	enrol_credentials_fini(&pem);
 	buffer_fini(&request);
 	enrol_self_close(self);

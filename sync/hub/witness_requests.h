@@ -27,8 +27,8 @@ enum witness_sender {
 typedef bool sync_witness_fn(void *context, struct bytes question, enum witness_sender sender,
 			     struct buffer *answer);
 
-/* Sends a member's witness request to its hub, with the site's certificates.  Tries each address of
- * the hub, and waits a second for each.  Any thread may call it. */
+/* Sends a member's witness request to its hub, with the site's certificates.  Waits a second for
+ * each preferred address of the hub, and for one fallback.  Any thread may call it. */
 bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question,
 		      struct buffer *answer, char problem[SYNC_PROBLEM_BYTES]);
 

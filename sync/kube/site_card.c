@@ -162,6 +162,9 @@ static json_t *make_status(const struct site_card *card, const json_t *old, int6
 		failed |= json_object_set_new(status, "problems", make_problems(card));
 	if (card->namespaces && card->namespaces[0])
 		failed |= json_object_set_new(status, "namespaces", json_string(card->namespaces));
+	if (card->hub_addresses)
+		failed |= json_object_set_new(status, "hubAddresses",
+					      json_string(card->hub_addresses));
 	if (card->service_ranges.text[0])
 		failed |= json_object_set_new(status, "serviceRanges",
 					      json_string(card->service_ranges.text));

@@ -7,7 +7,8 @@
  *   spec    profile
  *   status  state, message, linkedSince, lastSyncTime, lagSeconds, lagRevisions, conflicts, held,
  *	     heldAtSite, namespaces, stateRoot, stateRootEqual, stateRootTime, problems,
- *	     partialTwin, serviceRanges, hubManages, kedgeVersion; the conditions Ready and Healthy
+ *	     partialTwin, serviceRanges, hubManages, hubAddresses, kedgeVersion;
+ *	     the conditions Ready and Healthy
  *
  * A hub writes both; they never travel (sync/rules).  docs/reference/site-resource.md tells people
  * of them.
@@ -67,10 +68,11 @@ struct site_card {
 	int64_t held_at_site;	      /* as the site last reported it */
 	struct problem_list problems; /* sync/hub/site_problems.h */
 	enum card_health health;
-	const char *namespaces;	 /* that the hub replicates now; NULL or "": all */
-	uint32_t namespaces_sum; /* to compare with a card whose text is gone */
-	int64_t root_ms;	 /* when the sites last compared; 0: did not */
-	bool is_partial;	 /* sync/engine/peer/twin_state.h */
+	const char *hub_addresses; /* a static text of sync/hub/advertise.h, or NULL */
+	const char *namespaces;	   /* that the hub replicates now; NULL or "": all */
+	uint32_t namespaces_sum;   /* to compare with a card whose text is gone */
+	int64_t root_ms;	   /* when the sites last compared; 0: did not */
+	bool is_partial;	   /* sync/engine/peer/twin_state.h */
 	bool root_is_equal;
 	char root[CARD_ROOT_BYTES];
 	struct service_ranges service_ranges;

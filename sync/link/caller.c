@@ -226,7 +226,7 @@ void caller_time_out(struct link *link)
 {
 	struct route_failure failure;
 
-	if (tries_next_address(&link->caller)) {
+	if (!link->caller.is_brief && tries_next_address(&link->caller)) {
 		loop_timer_start(io_of(link), &link->stream.deadline, LINK_DIAL_MS, 0);
 		return;
 	}
@@ -314,7 +314,8 @@ static void begin(struct link *link)
 	ops[1].data.recv_initial_metadata.recv_initial_metadata = &caller->out.initial;
 	batch(link, &end, 1, &caller->finished);
 	batch(link, ops, 2, &caller->opened);
-	loop_timer_start(io_of(link), &link->stream.deadline, LINK_DIAL_MS, 0);
+	loop_timer_start(io_of(link), &link->stream.deadline,
+			 caller->is_brief ? LINK_BRIEF_DIAL_MS : LINK_DIAL_MS, 0);
 }
 
 static bool open_channel(struct link *link, struct route_failure *failure)

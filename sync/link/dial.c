@@ -1,15 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which hub is dialled next, and when: in order of preference, with growing waits and jitter once
  * all were tried; from the first again when a link broke.  The loop's. */
-#include "sync/link/internal.h"
+#include "sync/link/dial.h"
 
 #include "shim/base/clock.h"
+#include "sync/link/internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
 
 #define ACCEPTED_MS 5000 /* a link that either side closes on purpose before this was refused */
+#define FALLBACKS_MS 1000 /* after this time, the remaining fallbacks wait for the next round */
+#define BRIEF_ROUNDS 8 /* about a minute; then a fallback gets enough time for a slow uplink */
+
+/* Whatever answers at a wrong address says nothing about the hub. */
+static bool is_failed_fallback(const struct dialer *dialer, const struct link *link)
+{
+	return dialer->at >= dialer->preferred_count && !link->is_up &&
+	       !(link->caller.is_refused && link->caller.failed_step == ROUTE_ADMISSION);
+}
 
 static void tell(struct links *links, const struct link *link, enum route_step step,
 		 const char *text)
@@ -18,14 +28,14 @@ static void tell(struct links *links, const struct link *link, enum route_step s
 	struct dialer *dialer = &links->dialer;
 	char **told = &dialer->told[dialer->at];
 
-	if (*told && !strcmp(*told, text))
+	if (is_failed_fallback(dialer, link) || (*told && !strcmp(*told, text)))
 		return;
 	dialer->failed_step = step;
 	snprintf(dialer->proxy, sizeof(dialer->proxy), "%s", route ? route->proxy.address : "");
 	free(*told);
 	*told = strdup(text); /* without memory it is told again */
 	if (links->events.state)
-		links->events.state(links->events.context, dialer->hubs[dialer->at], text);
+		links->events.state(links->events.context, dialer->current, text);
 }
 
 static int64_t now_ms(void)
@@ -51,12 +61,15 @@ static void dial(struct links *links)
 {
 	struct dialer *dialer = &links->dialer;
 
-	dialer->link = link_new(links, dialer->hubs[dialer->at]);
+	memcpy(dialer->current, dialer->hubs[dialer->at], sizeof(dialer->current));
+	dialer->link = link_new(links, dialer->current);
 	if (!dialer->link) {
 		wait(links);
 		return;
 	}
 	dialer->link->caller.uses_legacy_name = dialer->first_failure[0] != 0;
+	dialer->link->caller.is_brief =
+		dialer->at >= dialer->preferred_count && dialer->failed_rounds < BRIEF_ROUNDS;
 	dialer->link->is_metered = dialer->backoff.is_metered;
 	count(&links->counters.dials, 1);
 	list_append(&links->all, &dialer->link->at);
@@ -81,7 +94,7 @@ void dial_is_up(struct links *links, const struct link *link)
 {
 	struct dialer *dialer = &links->dialer;
 
-	dialer->failed_in_a_row = 0;
+	dialer->failed_rounds = dialer->fallbacks_tried = dialer->next_fallback = 0;
 	dialer->failure = DIAL_NOT_ATTEMPTED;
 	dialer->is_refused = dialer->is_revoked = false;
 	dialer->backoff.doubling_ms = 0;
@@ -90,17 +103,33 @@ void dial_is_up(struct links *links, const struct link *link)
 	tell(links, link, ROUTE_NONE, LINK_LINKED);
 }
 
-/* A hub that cannot be had: the next at once, and a wait when none can. */
+static bool choose_fallback(struct dialer *dialer)
+{
+	size_t fallback_count = dialer->hub_count - dialer->preferred_count;
+
+	if (!dialer->fallbacks_tried)
+		dialer->fallbacks_ms = now_ms();
+	if (dialer->fallbacks_tried >= fallback_count ||
+	    now_ms() - dialer->fallbacks_ms >= FALLBACKS_MS)
+		return false;
+	dialer->fallbacks_tried++;
+	dialer->at = dialer->preferred_count + dialer->next_fallback++ % fallback_count;
+	return true;
+}
+
+/* Tries the next address at once, or waits at the end of a round. */
 static void try_next(struct links *links)
 {
 	struct dialer *dialer = &links->dialer;
 
 	count(&links->counters.dials_failed, 1);
-	dialer->at = (dialer->at + 1) % dialer->hub_count;
-	if (++dialer->failed_in_a_row % dialer->hub_count)
+	if (++dialer->at < dialer->preferred_count || choose_fallback(dialer)) {
 		dial(links);
-	else
-		wait(links);
+		return;
+	}
+	dialer->at = dialer->fallbacks_tried = 0;
+	dialer->failed_rounds++;
+	wait(links);
 }
 
 static enum dial_failure failure_of(const struct link *link)
@@ -120,6 +149,9 @@ static void note_failure(struct dialer *dialer, const struct link *link)
 {
 	enum dial_failure failure = failure_of(link);
 
+	if (is_failed_fallback(dialer, link))
+		return;
+	dialer->is_revoked = link->caller.is_revoked || link->closing == LINK_REVOKED;
 	if (link->is_up && (failure == DIAL_NETWORK || now_ms() - dialer->up_ms >= ACCEPTED_MS))
 		backoff_reset(&dialer->backoff);
 	if (failure < dialer->failure)
@@ -137,7 +169,6 @@ void dial_is_down(struct links *links, struct link *link, const char *why)
 	if (links->phase != LINKS_STARTED)
 		return;
 	note_failure(dialer, link);
-	dialer->is_revoked = link->caller.is_revoked || link->closing == LINK_REVOKED;
 	if (link->caller.may_need_legacy_name) {
 		snprintf(dialer->first_failure, sizeof(dialer->first_failure), "%s", why);
 		dialer->first_step = step;
@@ -156,6 +187,26 @@ void dial_is_down(struct links *links, struct link *link, const char *why)
 	}
 	dialer->at = 0;
 	wait(links);
+}
+
+void links_set_hubs(struct links *links, const char *const *hubs, size_t count,
+		    size_t fallback_count)
+{
+	struct dialer *dialer = &links->dialer;
+
+	for (size_t i = 0; i < LINK_HUBS_MAX; i++) {
+		snprintf(dialer->hubs[i], sizeof(dialer->hubs[i]), "%s", i < count ? hubs[i] : "");
+		free(dialer->told[i]);
+		dialer->told[i] = NULL;
+	}
+	dialer->hub_count = count;
+	dialer->preferred_count = count - fallback_count;
+	dialer->at = dialer->fallbacks_tried = 0;
+}
+
+const char *links_current_hub(const struct links *links)
+{
+	return links->dialer.current;
 }
 
 const char *links_failed_step(const struct links *links)

@@ -12,9 +12,9 @@
 #include "shim/base/list.h"
 #include "shim/net/server.h"
 #include "sync/link/allowance.h"
-#include "sync/link/backoff.h"
 #include "sync/link/channel.h"
 #include "sync/link/credentials.h"
+#include "sync/link/dial.h"
 #include "sync/link/frame.h"
 #include "sync/link/io.h"
 #include "sync/link/link.h"
@@ -86,7 +86,8 @@ struct caller {
 	struct tag opened, received, sent, finished, closed;
 	grpc_byte_buffer *outgoing;
 	unsigned addresses_tried; /* addresses of the hub's name that did not respond */
-	/* The loop sets the first before `open`, and reads the others after io reports the link. */
+	/* The loop sets the first two before `open`, and reads the rest once io reports back. */
+	bool is_brief;	       /* The attempt gets only LINK_BRIEF_DIAL_MS. */
 	bool uses_legacy_name; /* see route.h */
 	struct route *route;   /* NULL if no connection was attempted */
 	enum route_step failed_step;
@@ -97,7 +98,7 @@ struct caller {
 
 struct link {
 	struct links *links;
-	const char *hub;       /* of links->hubs; NULL: not dialled */
+	const char *hub;       /* dialer.current; NULL: not dialled */
 	struct link_peer peer; /* io's until the loop hears of the link, then constant */
 	bool is_metered;       /* likewise */
 	atomic_bool wants_keepalive;
@@ -203,33 +204,6 @@ void reply_owe(struct call *call, struct bytes request);
 void reply_owe_report(struct call *call, struct bytes request);
 void reply_end(struct call *call);
 void replies_refuse(struct links *links);
-
-/* --- the loop: dialling ----------------------------------------------------------------------- */
-
-struct dialer {
-	char *hubs[LINK_HUBS_MAX];
-	char *told[LINK_HUBS_MAX]; /* what `state` said last of each */
-	size_t hub_count;
-	size_t at; /* the one that is dialled or linked to */
-	size_t failed_in_a_row;
-	struct dial_backoff backoff;
-	enum dial_failure failure; /* the highest since the last wait */
-	bool is_refused;	   /* for links_are_refused() */
-	bool is_revoked;	   /* for links_are_revoked() */
-	int64_t up_ms;		   /* when the link came up */
-	int64_t next_ms;	   /* when the timer is due */
-	struct link *link;	   /* NULL: waiting */
-	struct loop_timer timer;
-	/* Why the attempt with the hub's host name failed, while the legacy name is being tried. */
-	char first_failure[LINK_PROBLEM_BYTES];
-	enum route_step first_step;
-	enum route_step failed_step;	 /* for links_failed_step() */
-	char proxy[PROXY_ADDRESS_BYTES]; /* for links_proxy() */
-};
-
-void dial_start(struct links *links);
-void dial_is_up(struct links *links, const struct link *link);
-void dial_is_down(struct links *links, struct link *link, const char *why);
 
 /* --- all of them ------------------------------------------------------------------------------ */
 

@@ -118,6 +118,13 @@ void links_stop(struct links *links, void (*done)(void *context), void *context)
 /* After done, or when it was never started. */
 void links_free(struct links *links);
 
+/* Replaces the hub's addresses with valid ones, and leaves an open link alone.  The last ones are
+ * fallbacks, which may be wrong: they get little time in each round of attempts, and their failures
+ * neither cause a `state` event nor prolong the waits.  At least one must be no fallback. */
+void links_set_hubs(struct links *links, const char *const *hubs, size_t count,
+		    size_t fallback_count);
+const char *links_current_hub(const struct links *links); /* of the link, or of the last attempt */
+
 /* For who looks on: called for each message, when it is sent or before its receiver gets it. One at
  * a time: false, there is one.  fn NULL: nobody any more. */
 typedef void links_watch_fn(void *context, const struct link *link, bool is_sent,

@@ -60,12 +60,7 @@ static enum err copy(const struct links_config *config, struct links *links)
 		strdup(config->proxy_protocol_from ? config->proxy_protocol_from : "");
 	if (!links->proxy_protocol_from)
 		return fault(ERR_NOMEM, "a list of subnets");
-	for (size_t i = 0; i < config->hub_count; i++) {
-		links->dialer.hubs[i] = strdup(config->hubs[i]);
-		if (!links->dialer.hubs[i])
-			return fault(ERR_NOMEM, "an address");
-		links->dialer.hub_count++;
-	}
+	links_set_hubs(links, config->hubs, config->hub_count, 0);
 	return frame_codec_new(&links->codec);
 }
 
@@ -118,10 +113,8 @@ void links_free(struct links *links)
 	port_free(links);
 	loop_free(links->io.loop);
 	frame_codec_free(links->codec);
-	for (size_t i = 0; i < links->dialer.hub_count; i++) {
-		free(links->dialer.hubs[i]);
+	for (size_t i = 0; i < links->dialer.hub_count; i++)
 		free(links->dialer.told[i]);
-	}
 	port_traffic_free(links->port_traffic);
 	free(links->listen);
 	free(links->proxy_protocol_from);

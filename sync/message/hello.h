@@ -80,6 +80,8 @@ struct hello {
 	bool has_local_rules; /* sync/engine/peer/site_rules.h */
 	struct bytes local_rules;
 	bool rolls_back; /* The sender has a rollback to write, and says hello again after it. */
+	/* With commas between them: those that a hub advertises, or all that a site knows. */
+	struct bytes hub_addresses;
 };
 
 #endif

@@ -112,6 +112,7 @@ static const struct message_field hello[] = {
 	[42] = PART(BOOL, hello, has_local_rules),
 	[43] = PART(BYTES, hello, local_rules),
 	[44] = PART(BOOL, hello, rolls_back),
+	[45] = PART(BYTES, hello, hub_addresses),
 };
 
 /* --- entries ---------------------------------------------------------------------------------- */

@@ -160,8 +160,12 @@ enum err service_open_links(struct sync_daemon *daemon, char problem[SYNC_PROBLE
 			   .enrol = daemon->is_hub ? on_enrol : NULL,
 			   .report = daemon->is_hub ? on_report : NULL},
 	};
+	enum err e;
 
 	for (size_t i = 0; i < config.hub_count; i++)
 		hubs[i] = daemon->identity.hubs[i];
-	return links_new(&config, &daemon->links, problem);
+	e = links_new(&config, &daemon->links, problem);
+	if (!e && !daemon->is_hub)
+		learned_addresses_load(daemon);
+	return e;
 }

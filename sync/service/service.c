@@ -70,10 +70,35 @@ static bool on_revocations(void *context, struct engine_peer *peer, struct bytes
 					   sync_site_conn(site, peer), revocations);
 }
 
+static struct bytes send_addresses(void *context, struct engine_peer *peer)
+{
+	struct sync_site *site = context;
+	struct sync_daemon *daemon = site->config.context;
+	struct sync_conn *conn = sync_site_conn(site, peer);
+
+	if (daemon->is_hub && conn)
+		return advertise_send(sync_daemon_hub(daemon), conn);
+	return bytes_of_string(daemon->addresses.text);
+}
+
+static void on_addresses(void *context, struct engine_peer *peer, struct bytes addresses)
+{
+	struct sync_site *site = context;
+	struct sync_daemon *daemon = site->config.context;
+	struct sync_conn *conn = sync_site_conn(site, peer);
+
+	if (!daemon->is_hub)
+		learned_addresses_receive(daemon, addresses);
+	else if (conn)
+		advertise_receive(conn, addresses);
+}
+
 static void extend_host(struct engine_host *host)
 {
 	host->say_revocations = send_revocations;
 	host->hear_revocations = on_revocations;
+	host->send_addresses = send_addresses;
+	host->receive_addresses = on_addresses;
 	host->access = pod_access_receive;
 }
 
@@ -143,6 +168,7 @@ static void on_timer(struct loop_timer *timer)
 	if (daemon->hub) {
 		sites_tick(&service->hub);
 		site_records_tick(service->hub.records);
+		advertise_tick(&service->hub);
 		cards_tick(&service->hub);
 	} else {
 		edge_tick(daemon);
@@ -268,6 +294,7 @@ enum err sync_daemon_new(const struct sync_options *options, struct sync_daemon 
 	assemble(service);
 	daemon = &service->daemon;
 	daemon->options = *options;
+	daemon->options.advertise = options->advertise ? options->advertise : "";
 	daemon->data_dir = strdup(options->data_dir ? options->data_dir : "");
 	daemon->database = strdup(options->database ? options->database : "");
 	daemon->is_hub = options->listen && options->listen[0];
@@ -312,6 +339,8 @@ enum err sync_daemon_open(struct sync_daemon *daemon, struct store *store,
 
 	daemon->store = store;
 	problem[0] = 0;
+	if (daemon->is_hub)
+		advertise_open(&service->hub);
 	e = open_common(daemon);
 	if (e || pair_duty_defers_open(daemon))
 		return e;

@@ -13,7 +13,7 @@ void status_put_role(struct sync_daemon *daemon, struct out *out)
 		hub_peers_put_etcd(etcd_of(daemon), out);
 }
 
-static void mark_invited(struct sync_daemon *daemon, json_t *rows)
+static void complete_rows(struct sync_daemon *daemon, json_t *rows)
 {
 	struct enrol_site site;
 	json_t *row;
@@ -22,7 +22,10 @@ static void mark_invited(struct sync_daemon *daemon, json_t *rows)
 	json_array_foreach(rows, i, row)
 	{
 		const char *name = json_string_value(json_object_get(row, "site"));
+		const char *state = name ? advertise_state(sync_daemon_hub(daemon), name) : NULL;
 
+		if (state)
+			json_object_set_new(row, "hub-addresses", json_string(state));
 		if (name && enrol_hub_find(daemon->hub, name, &site) && site.state == SITE_INVITED)
 			json_object_set_new(row, "invited", json_true());
 	}
@@ -38,7 +41,7 @@ void status_put(struct sync_daemon *daemon, struct out *out)
 	hub_peers_put(etcd_of(daemon), out);
 	out_end(out);
 	if (daemon->is_hub && !out->err)
-		mark_invited(daemon, json_object_get(out->open[0], "sites"));
+		complete_rows(daemon, json_object_get(out->open[0], "sites"));
 	hub_peers_put_freshness(etcd_of(daemon), out);
 }
 

@@ -22,7 +22,7 @@ static const char *const routine[] = {
 	"peer",	       "site",	     "hub",	"engine",	"state",	 "status",
 	"paused",      "link",	     "lag",	"lag-ms",	"lag-revisions", "linked-since",
 	"conflicts",   "held",	     "roots",	"compared",	"last-even",	 "stalled-ms",
-	"stalled-why", "site-holds", "invited", "never-synced", "site-problems",
+	"stalled-why", "site-holds", "invited", "never-synced", "site-problems", "hub-addresses",
 };
 
 static bool is_routine(const char *name)

@@ -60,6 +60,7 @@ void sync_problems_add_own(struct sync_daemon *daemon, struct problems *problems
 				registry->why);
 	pod_access_add_problem(daemon, problems);
 	key_change_add_problem(daemon, problems);
+	advertise_add_problems(&service_of(daemon)->hub, problems);
 }
 
 static void add_site(const struct fleet *fleet, const struct fleet_site *site,

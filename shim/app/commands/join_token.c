@@ -97,6 +97,7 @@ enum err join_token_use(const struct invocation *call, const struct token *token
 		.call = join_call,
 		.data_dir = call->location.data_dir,
 		.replace = invocation_has(call, "--replace"),
+		.pins_addresses = invocation_has(call, "--hub"),
 		.now_s = clock_system.wall_ms(clock_system.context) / MS_PER_SECOND,
 	};
 	enum err e = enrol_join(&options, token, problem);

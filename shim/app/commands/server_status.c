@@ -25,3 +25,19 @@ json_t *server_status_read(const struct location *location)
 	buffer_fini(&answer);
 	return status;
 }
+
+json_t *server_status_address_states(const json_t *status)
+{
+	json_t *states = json_object(), *row;
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "sites"), i, row)
+	{
+		json_t *state = json_object_get(row, "hub-addresses");
+
+		if (state)
+			json_object_set(states, json_string_value(json_object_get(row, "site")),
+					state);
+	}
+	return states;
+}

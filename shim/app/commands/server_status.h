@@ -9,5 +9,7 @@
 
 /* The caller releases the result.  NULL: the server is not running or does not answer. */
 json_t *server_status_read(const struct location *location);
+/* Returns a new object with the field hub-addresses of each site that has it, by name. */
+json_t *server_status_address_states(const json_t *status);
 
 #endif

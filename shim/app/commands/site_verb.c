@@ -283,9 +283,8 @@ int site_replace_run(const struct invocation *call)
 /* --- list, remove, set ------------------------------------------------------------------------ */
 
 /* Only a running hub that reaches its etcd keeps the local list current. */
-static void warn_if_stale(const struct location *location)
+static void warn_if_stale(const struct location *location, const json_t *status)
 {
-	json_t *status = server_status_read(location);
 	const char *etcd, *cause = NULL;
 
 	etcd = json_string_value(json_object_get(status, "etcd"));
@@ -298,7 +297,6 @@ static void warn_if_stale(const struct location *location)
 			   "kedge: warning: this list may be out of date, because this hub %s. Run "
 			   "the command on another hub",
 			   cause);
-	json_decref(status);
 }
 
 static enum err list(struct site_task *task)
@@ -306,15 +304,19 @@ static enum err list(struct site_task *task)
 	struct enrol_site *sites = NULL;
 	size_t count = 0;
 	enum err e = enrol_hub_list(task->hub, &sites, &count);
+	json_t *status = server_status_read(&task->call->location);
+	json_t *addresses = server_status_address_states(status);
 	struct out out;
 
-	warn_if_stale(&task->call->location);
+	warn_if_stale(&task->call->location, status);
 	if (!e && task->call->format == OUTPUT_TEXT) {
-		e = enrol_print_table(sites, count);
+		e = enrol_print_table(sites, count, addresses);
 	} else if (!e) {
-		enrol_print_json(sites, count, &out);
+		enrol_print_json(sites, count, addresses, &out);
 		task->print_status = verb_print(task->call, &out);
 	}
+	json_decref(addresses);
+	json_decref(status);
 	free(sites);
 	return e ? out_of_memory(task) : ERR_OK;
 }

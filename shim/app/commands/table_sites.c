@@ -11,7 +11,7 @@
 #define TOKEN_FLAGS                                                                                \
 	FLAG("--address", "HOST:PORT",                                                             \
 	     "Where the site reaches this hub. Repeat the flag in order of preference. Default:"   \
-	     " the addresses of the previous token.",                                              \
+	     " sync-advertise, or else the addresses of the previous token.",                      \
 	     .repeats_max = ENROL_ADDRESSES_MAX),                                                  \
 		FLAG("--valid", "DURATION", "How long the token is valid. Default: 24h.",          \
 		     .kind = FLAG_DURATION)

@@ -11,6 +11,7 @@
 #include "shim/net/url.h"
 #include "shim/pair/promotion/presence.h"
 #include "sync/access/settings.h"
+#include "sync/enrol/address_list.h"
 #include "sync/link/proxy.h"
 #include "sync/rules/rules.h"
 
@@ -258,6 +259,22 @@ static void check_data_dir(const struct config *config, struct findings *finding
 			 config->data_dir);
 }
 
+static void check_advertise(const struct config *config, struct findings *findings)
+{
+	const char *example = "use a list such as hub-a.example.com:2390,hub-b.example.com:2390";
+	struct address_list list;
+
+	if (!address_list_parse(&list, bytes_of_string(config->sync_advertise),
+				ENROL_ADDRESSES_MAX))
+		complain(config, CONFIG_sync_advertise, findings, example,
+			 "the value is not a list of at most %d addresses of the form HOST:PORT",
+			 ENROL_ADDRESSES_MAX);
+	for (size_t i = 0; i < list.count; i++)
+		if (!strncmp(list.at[i], "0.0.0.0:", 8) || !strncmp(list.at[i], "[::]:", 5))
+			complain(config, CONFIG_sync_advertise, findings, example,
+				 "sites cannot connect to the wildcard address %s", list.at[i]);
+}
+
 static void check_proxies(const struct config *config, struct findings *findings)
 {
 	const char *fault = proxy_check_option(config->sync_proxy);
@@ -354,6 +371,7 @@ void config_check(const struct config *config, struct findings *findings)
 	check_url_count(config, CONFIG_initial_advertise_peer_urls,
 			config->initial_advertise_peer_urls, findings);
 	check_data_dir(config, findings);
+	check_advertise(config, findings);
 	check_proxies(config, findings);
 	check_pod_access(config, findings);
 	check_promotion(config, findings);

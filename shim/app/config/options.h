@@ -98,6 +98,9 @@
 	  "The pair's virtual IP as IP or IP:PORT (default port 6443), or none. A promotion from"  \
 	  " the hub is refused while another machine answers there. Members that have lost" \
 	  " each other's addresses reconnect through this IP.")                              \
+	X("sync-advertise", sync_advertise, STRING, "",                                            \
+	  "Comma-separated HOST:PORT addresses at which sites reach this hub. Connected sites"     \
+	  " learn them, and they are the default for new tokens.")                                 \
 	X("sync-events", sync_events, BOOL, "false",                                               \
 	  "Report sync conflicts as Kubernetes Events on the affected objects.")                   \
 	X("sync-proxy", sync_proxy, STRING, "",                                                    \

@@ -15,6 +15,7 @@
 #include "shim/base/version.h"
 #include "shim/output/machine_report.h"
 #include "shim/pair/state.h"
+#include "sync/enrol/address_book.h"
 #include "sync/enrol/box.h"
 
 #include <errno.h>
@@ -43,6 +44,7 @@ struct report_sender {
 	json_t *recorded;
 	const char *data_dir;
 	struct enrol_identity identity;
+	struct address_book book;
 	struct enrol_credentials pem;
 	int places;
 	int state_fd;
@@ -84,6 +86,7 @@ static enum err load_identity(struct report_sender *sender)
 	if (e || !self)
 		return e;
 	enrol_self_identity(self, &sender->identity);
+	address_book_load(sender->data_dir, &sender->identity, &sender->book);
 	if (!enrol_self_credentials(self, &sender->pem))
 		e = problem_say(sender->problem, ERR_NOMEM, "out of memory");
 	enrol_self_close(self);
@@ -120,8 +123,8 @@ static uint32_t state_checksum(const struct report_sender *sender)
 	uint32_t sum = crc32c(0, bytes_of_string(KEDGE_VERSION));
 
 	sum = crc32c(sum, bytes_of_string(sender->pem.certificate));
-	for (size_t i = 0; i < sender->identity.hub_count; i++)
-		sum = crc32c(sum, bytes_of_string(sender->identity.hubs[i]));
+	for (size_t i = 0; i < sender->book.all.count; i++)
+		sum = crc32c(sum, bytes_of_string(sender->book.all.at[i]));
 	return crc32c(sum, bytes_of(&sender->state.pace, sizeof(sender->state.pace)));
 }
 
@@ -207,24 +210,28 @@ static enum report_outcome call_hub(struct report_sender *sender, const json_t *
 	struct buffer answer = BUFFER_INIT(LINK_ENROL_BYTES_MAX);
 	char *request = json_dumps(report, JSON_COMPACT);
 	enum report_outcome best = REPORT_UNREACHABLE;
-	size_t count = sender->identity.hub_count;
+	size_t count = sender->book.all.count, preferred_count = sender->book.preferred_count;
+	/* Wrong fallbacks must not keep the sender from the first address for several runs. */
+	size_t extra = count && sender->state.address % count >= preferred_count;
 
-	for (size_t i = 0; request && i < count && recorded_findings_now_s() < until_s; i++) {
-		const struct report_call call = {
-			.address = sender->identity.hubs[sender->state.address % count],
-			.pem = &sender->pem,
-			.request = bytes_of_string(request),
-			.wait_ms = CALL_MS};
+	for (size_t i = 0;
+	     request && i < count + extra && (i <= extra || recorded_findings_now_s() < until_s);
+	     i++) {
+		size_t at = i < extra ? 0 : sender->state.address % count;
+		const struct report_call call = {.address = sender->book.all.at[at],
+						 .pem = &sender->pem,
+						 .request = bytes_of_string(request),
+						 .wait_ms = CALL_MS};
 		char problem[PROBLEM_BYTES] = "";
 		enum report_outcome outcome = join_call_report(&call, &answer, problem);
 
-		if (outcome <= best) {
+		if (outcome == REPORT_SENT || (outcome <= best && at < preferred_count)) {
 			best = outcome;
 			memcpy(sender->problem, problem, sizeof(problem));
 		}
 		if (outcome == REPORT_SENT)
 			break;
-		sender->state.address++;
+		sender->state.address += i >= extra;
 	}
 	if (best == REPORT_SENT)
 		*ret_answer =

@@ -9,6 +9,7 @@
 #include "shim/base/small_file.h"
 #include "shim/net/connect.h"
 #include "shim/net/host_port.h"
+#include "sync/enrol/address_book.h"
 #include "sync/enrol/box.h"
 #include "sync/enrol/join_failure.h"
 #include "sync/host/join_call.h"
@@ -88,7 +89,8 @@ static void report_failure(struct doctor *doctor, const char *subject, const cha
 		     "%s: %.*s", before, (int)size, failure);
 }
 
-static bool look_at_route(struct doctor *doctor, const char *address, const char *ca)
+static bool look_at_route(struct doctor *doctor, const char *address, const char *ca,
+			  bool is_fallback)
 {
 	struct route_check check = {.doctor = doctor, .address = address, .ca = ca};
 	struct buffer out = BUFFER_INIT(ENROL_PROBLEM_BYTES);
@@ -101,6 +103,11 @@ static bool look_at_route(struct doctor *doctor, const char *address, const char
 	if (!result)
 		findings_say(doctor->findings, FINDING_OK, "hub", NULL, "%s is %s", address,
 			     report);
+	else if (is_fallback)
+		findings_say(doctor->findings, FINDING_NOTE, "hub",
+			     "This is normal for a former address, and for the follower of a pair. "
+			     "Otherwise, check sync-advertise at the hub",
+			     "the fallback address %s is unreachable: %s", address, report);
 	else
 		report_failure(
 			doctor, "hub", address,
@@ -163,13 +170,16 @@ static void look_at_site(struct doctor *doctor, struct enrol_self *self)
 {
 	struct enrol_credentials pem = {0};
 	struct enrol_identity identity;
+	struct address_book book;
 	bool is_reachable = false;
 
 	enrol_self_identity(self, &identity);
 	if (!enrol_self_credentials(self, &pem))
 		report_failure(doctor, "hub", "cannot check the route", "out of memory");
-	for (size_t i = 0; pem.ca && i < identity.hub_count; i++)
-		is_reachable |= look_at_route(doctor, identity.hubs[i], pem.ca);
+	address_book_load(doctor->config->data_dir, &identity, &book);
+	for (size_t i = 0; pem.ca && i < book.all.count; i++)
+		is_reachable |=
+			look_at_route(doctor, book.all.at[i], pem.ca, i >= book.preferred_count);
 	if (is_reachable && doctor->server)
 		look_at_admission(doctor);
 	look_at_certificate(doctor, &identity);

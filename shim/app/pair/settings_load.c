@@ -113,6 +113,7 @@ void pair_settings_load(struct pair_settings *settings, const struct config *con
 	add_switch(settings, "pair-light-writes", config->pair_light_writes);
 	add_switch(settings, "light-leases", config->light_leases);
 	add_switch(settings, "sync-listen", config->sync_listen[0]);
+	add_list(settings, "sync-advertise", config->sync_advertise);
 	add_switch(settings, "sync-etcd", config->sync_etcd[0]);
 	add_switch(settings, "sync-events", config->sync_events);
 	add_switch(settings, "sync-hub-promotion", config->sync_hub_promotion);

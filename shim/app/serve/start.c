@@ -83,6 +83,7 @@ static bool open_sync(struct program *program)
 		.data_dir = config->data_dir,
 		.database = database,
 		.listen = config->sync_listen,
+		.advertise = config->sync_advertise,
 		.proxy_protocol_from = config->sync_proxy_protocol_from,
 		.inherited = &program->systemd.sockets,
 		.rules_file = config->sync_rules,

@@ -417,6 +417,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	peer->tells_gated |= hello->tells_gated;
 	site_holds_read_hello(peer, hello);
 	site_rules_read_hello(peer, hello);
+	host_fields_read(peer, hello);
 	peer->status.checks_receipts |= hello->checks_receipts;
 	peer->status.supports_access |= hello->supports_access;
 	peer->is_known = true;

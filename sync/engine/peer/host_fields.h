@@ -11,5 +11,7 @@
 void host_fields_write(struct engine_peer *peer, struct buffer *revocations, struct hello *hello);
 /* Returns false if the hello must be ignored. */
 bool host_fields_admit(struct engine_peer *peer, const struct hello *hello);
+/* Call it once the engine has accepted the peer. */
+void host_fields_read(struct engine_peer *peer, const struct hello *hello);
 
 #endif

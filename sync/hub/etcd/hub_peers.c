@@ -270,6 +270,11 @@ static json_int_t rules_checksum(const struct hub_etcd *etcd)
 	return crc32c(0, buffer_bytes(&etcd->daemon->rules_text));
 }
 
+static uint32_t advertise_checksum(const struct hub_etcd *etcd)
+{
+	return crc32c(0, bytes_of_string(etcd->daemon->options.advertise));
+}
+
 /* Drops rows until the report fits.  NULL: out of memory. */
 static char *encode(json_t *report)
 {
@@ -298,6 +303,7 @@ void hub_peers_publish(struct hub_etcd *etcd)
 	out_init(&out);
 	out_truth(&out, "shares-pauses", true);
 	out_number(&out, "rules", rules_checksum(etcd));
+	out_number(&out, "advertise", advertise_checksum(etcd));
 	status_put_briefs(etcd->daemon, &out);
 	json_array_foreach(json_object_get(out.open[0], "sites"), i, row)
 	{
@@ -311,25 +317,35 @@ void hub_peers_publish(struct hub_etcd *etcd)
 	out_fini(&out);
 }
 
-/* Rules and gates are configuration of each hub, and a site may connect to any hub. */
-static void put_rules_differ(struct hub_etcd *etcd, struct out *out)
+static bool differs(const json_t *report, const char *name, json_int_t checksum)
 {
+	return json_object_get(report, name) && object_json_integer(report, name) != checksum;
+}
+
+/* Each hub has its own configuration, and a site may connect to any hub. */
+static void put_differences(struct hub_etcd *etcd, struct out *out)
+{
+	const char *hub, *other_rules = NULL, *other_addresses = NULL;
 	json_t *all = read_all(etcd), *report;
-	const char *hub;
 
 	json_object_foreach(all, hub, report)
 	{
-		const json_t *rules = json_object_get(report, "rules");
-
-		if (!rules || json_integer_value(rules) == rules_checksum(etcd))
-			continue;
+		if (!other_rules && differs(report, "rules", rules_checksum(etcd)))
+			other_rules = hub;
+		if (differs(report, "advertise", advertise_checksum(etcd)))
+			other_addresses = hub;
+	}
+	if (other_rules)
 		out_format(
 			out, "rules-differ",
 			"hub %s has a different rule file, so rules and gates depend on which hub"
 			" serves a site. Give all hubs the same --sync-rules",
-			hub);
-		break;
-	}
+			other_rules);
+	if (other_addresses)
+		out_format(out, "addresses-differ",
+			   "hub %s advertises different addresses, so sites may not find every hub."
+			   " Give all hubs the same sync-advertise",
+			   other_addresses);
 	json_decref(all);
 }
 
@@ -375,7 +391,7 @@ void hub_peers_put_etcd(struct hub_etcd *etcd, struct out *out)
 			" `kedge site list` and that its apiserver has --etcd-prefix=" LAYOUT_VALUES
 			"NAME/registry",
 			view.orphan_key);
-	put_rules_differ(etcd, out);
+	put_differences(etcd, out);
 }
 
 bool hub_peers_write_metrics(struct hub_etcd *etcd, struct buffer *out)

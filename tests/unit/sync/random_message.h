@@ -143,6 +143,7 @@ static inline void random_hello(struct arena *arena, struct hello *hello)
 	hello->rolls_back = random_below(2);
 	hello->supports_access = random_below(2);
 	hello->proofs_from = random_below(1000);
+	hello->hub_addresses = bytes_of_string(random_below(2) ? "a:1,b:2" : "");
 	hello->has_local_rules = random_below(2);
 	hello->held_digest = random_number(64);
 	hello->checks_receipts = random_below(2);
@@ -510,6 +511,7 @@ static inline bool same_hello(const struct hello *a, const struct hello *b)
 	       a->held_digest == b->held_digest && a->run == b->run &&
 	       a->rolls_back == b->rolls_back && a->run_before == b->run_before &&
 	       a->supports_access == b->supports_access && a->proofs_from == b->proofs_from &&
+	       bytes_equal(a->hub_addresses, b->hub_addresses) &&
 	       a->has_local_rules == b->has_local_rules;
 }
 
