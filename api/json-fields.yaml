@@ -10,7 +10,7 @@ not-in-output:
   shim/app/doctor/report_send.c: [alert, do, findings, places, repeat-s, says, severity, subject]
   shim/app/pair/paired_report.c: [other-member]
   shim/app/serve/status_report.c: [more-problems]
-  sync/hub/etcd/hub_peers.c: [rules, shares-pauses]
+  sync/hub/etcd/hub_peers.c: [advertise, rules, shares-pauses]
   sync/hub/fleet_rows.c: [for-hubs, health, seen-ms]
   sync/service/status_text.c: [invited, linked, not-shown, problems]
 
