@@ -81,7 +81,8 @@ static void record(const struct apiserver_audit *audit, const json_t *event)
 	int code = (int)object_json_integer(event, "responseStatus.code");
 	struct audit_entry entry = {
 		.verb = object_json_text(event, "verb"),
-		.user = object_json_text(event, "user.username"),
+		/* For a command, audit_leave() names the Unix user, which says more. */
+		.user = audit->hub_data_dir ? NULL : object_json_text(event, "user.username"),
 		.groups = groups,
 		/* The other addresses are from the client's headers. */
 		.source = json_string_value(json_array_get(sources, json_array_size(sources) - 1)),
