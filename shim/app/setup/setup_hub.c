@@ -120,7 +120,7 @@ static bool describe_fleet(struct setup *setup, struct managed_files *files)
 	    !choose(setup, "--service-range", "FLEET_SERVICE_RANGE", range))
 		return false;
 	if (!hub_address_is_valid(bytes_of_string(address), problem))
-		return setup_fail("--fleet-address: %s", problem);
+		return setup_fail("--fleet-address needs HOST:PORT, such as hub.example.com:6443");
 	if (!is_range(range))
 		return setup_fail("--service-range needs a range such as " K3S_RANGE);
 	if (!has_run &&
