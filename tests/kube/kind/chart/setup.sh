@@ -22,7 +22,7 @@ load_image() { # NAME: of the tar archive on standard input
 load_tool_images() {
 	node_images tag --force docker.io/kedge/box:1 "$(default_image busybox)" &&
 		tar -C "$KUBE_BIN" --transform 's,^,bin/,' -c kubectl | load_image "$(default_image kubectl)" &&
-		tar -c --mode=755 --transform 's,^kube,usr/local/bin/kube,; s,^ca.crt,etc/ssl/certs/ca-certificates.crt,' \
+		tar -c --mode=755 --transform 's,^kube,usr/local/bin/kube,;s,^ca.crt,etc/ssl/certs/ca-certificates.crt,' \
 			-C "$KUBE_BIN" kube-apiserver -C "$work/pki" ca.crt | load_image kedge-kind.invalid/with-roots:1
 }
 
@@ -83,6 +83,7 @@ metadata: {name: hub}
 spec:
   capacity: {storage: 10Gi}
   accessModes: [ReadWriteOnce]
+  storageClassName: standard
   local: {path: /var/hub}
   nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/os, operator: Exists}]}]}}
 YAML
