@@ -25,7 +25,7 @@ check "and is not written" prints 0 count_keys
 store put /sites.fleet/rules 'profile: twin' >/dev/null
 check "a query works" "$kedge" fleet status
 check "a preview runs" ends_with 1 'no Placement' "$kedge" fleet recover
-check "a client stores an entry with another verb" store txn <<<$'\n'"put ${keys}0 "'"audit 1\x00\x00join\x00rome\x00\x00\x00\x00"'$'\n\n'
+check "a client stores an entry with another verb" store txn <<<$'\n'"put ${keys}0 "'"audit 1\x00\x00join\x00rome\x00eve\x00\x00\x00"'$'\n\n'
 check "approve" is_recorded approve shop --revision 0123456789 --now
 check "reset" is_recorded reset shop --site rome --skip-hooks
 check "remove" is_recorded remove shop --site rome
