@@ -33,6 +33,14 @@ def script_lines():
     return [line for path in paths for line in without_comments(path).splitlines()]
 
 
+def is_called(function, path, callers):
+    name, lines = function[1], without_comments(path).splitlines() + callers
+    for runner in map(without_comments, (path, path.with_name("run.sh"))):
+        if name.startswith("test_") and '"test_$' in runner:  # It lists its cases without the prefix.
+            name, lines = name.removeprefix("test_"), runner.splitlines()
+    return any(re.search(rf"\b{name}\b", line) for line in set(lines) - set(function[0].splitlines()) if name in line)
+
+
 def check_test(name, case):
     path = TESTS / name
     code = without_comments(path)
@@ -43,9 +51,7 @@ def check_test(name, case):
         check(f"a suite runs tests/{name}", callers)
     for function in FUNCTION.finditer(code):
         if case in function[0]:
-            own_lines = set(function[0].splitlines())
-            others = [line for line in code.splitlines() + callers if function[1] in line and line not in own_lines]
-            check(f"{function[1]} of tests/{name} is called", re.search(rf"\b{function[1]}\b", "\n".join(others)))
+            check(f"{function[1]} of tests/{name} is called", is_called(function, path, callers))
 
 
 def main():

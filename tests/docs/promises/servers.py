@@ -14,7 +14,7 @@ sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / path) for path in
 from checks import eventually, require  # noqa: E402
 from lib import Date, replacement_token  # noqa: E402
 from machines import (PREFIX, TWIN, Member, Witness, alerts, encode, get, hub_and_site, run_all,  # noqa: E402
-                      start_hub, status, values)
+                      single, start_hub, status, values)
 
 SECRET, WORD = "/registry/secrets/shop/till", "the-word-of-the-till"
 POD = "/registry/pods/shop/web"
@@ -188,6 +188,17 @@ def new_ca(site, how):
     eventually("the site refuses a hub with the old CA", lambda: "certificate is not trusted" in str(status(shop)))
 
 
+def advertised_stranger(site):
+    address = site.new_address()
+    site.flags["stranger"] = ["--sync-listen", address]
+    single(site, "stranger")
+    hub, shop = hub_and_site(site, "--sync-advertise", address)
+    eventually("the site learns the address", lambda: address in str(status(shop).get("known-addresses")))
+    hub.stop()
+    eventually("the site refuses another hub at an advertised address",
+               lambda: "certificate is not trusted" in shop.log.read_text())
+
+
 def pod(phase, **spec):
     return json.dumps({"kind": "Pod", "apiVersion": "v1", "metadata": {"name": "web", "uid": "1"}, "spec": spec,
                        "status": {"phase": phase}}, separators=(",", ":"))
@@ -233,5 +244,5 @@ def own_writes(site):
 
 
 SCENARIOS = ["new_ca:rotated", "new_ca:deleted", "pair_token", "renewal", "gates", "own_writes", "stored_data",
-             "two_sites", "witness_data"]
+             "two_sites", "witness_data", "advertised_stranger"]
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

@@ -65,7 +65,8 @@ load_gate_of_manual() {
 }
 
 limit_hub() {
-	on till sed -i /^sync-rules:/d /etc/kedge/kedge.yaml && on till kedge setup k3s --hub-manages shop
+	on till tee /etc/kedge/rules.yaml <<<'gates: {secrets: never, hub-manages: [shop]}' &&
+		on till kedge setup k3s --hub-manages shop
 }
 
 public_ports() { on hub ss -Hltn | awk '$4 ~ /:23[789].$/ { sub(/^127.0.0.1:/, "local:", $4); sub(/^[^l].*:/, "", $4); print $4 }' | sort -u | xargs; }

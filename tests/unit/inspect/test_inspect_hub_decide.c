@@ -303,6 +303,7 @@ static void test_the_site_enforces_its_configuration(void **state)
 	} cases[] = {
 		{SHOP, NULL, HELD_REFUSED},
 		{SHOP, "gates: {secrets: hold}", HELD_REFUSED},
+		{SHOP, "gates: {hub-manages: [shop]}", HELD_REFUSED},
 		{SHOP, "gates: {on-reconnect: hold}", HELD_REFUSED},
 		{SHOP, "gates: {others-may-not-write: [{kinds: [pods]}]}", HELD_REFUSED},
 		{SHOP, "gates: {others-may-not-write: [{namespaces: [bank]}]}", HELD_APPLIED},
