@@ -91,7 +91,7 @@ const struct command setup_commands[] = {
 						     "of the pair whose peer does not return."),
 			FLAG("--pod-access", "off|logs|all",
 			     "Allow kubectl logs through the hub, or also exec, attach, cp and "
-			     "port-forward. Default: off.",
+			     "port-forward. No level restricts kubectl debug. Default: off.",
 			     .kind = FLAG_CHOICE),
 			FLAG("--pod-access-namespaces", "LIST",
 			     "The namespaces that --pod-access opens, or * for all."),
