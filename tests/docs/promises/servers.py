@@ -196,7 +196,7 @@ def advertised_stranger(site):
     eventually("the site learns the address", lambda: address in str(status(shop).get("known-addresses")))
     hub.stop()
     eventually("the site refuses another hub at an advertised address",
-               lambda: "certificate is not trusted" in shop.log.read_text())
+               lambda: "certificate verify failed" in shop.log.read_text())
 
 
 def pod(phase, **spec):
