@@ -304,6 +304,8 @@ tests:
       - {series: 'kedge_problem{job="kedge",instance="b",problem="KedgeChecksStale",severity="unknown"}', values: '1x60'}
       - {series: 'kedge_problem{job="kedge",instance="k3s",problem="KedgeControlPlaneCertificateExpires",severity="warning"}', values: '1x60'}
       - {series: 'kedge_problem{job="kedge",instance="kubeadm",problem="KedgeControlPlaneCertificateExpires",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_problem{job="kedge",instance="hub",problem="KedgeSitesLackAddresses",severity="warning"}', values: '1x60'}
+      - {series: 'kedge_problem{job="kedge",instance="unsure",problem="KedgeSitesLackAddresses",severity="unknown"}', values: '1x60'}
       - {series: 'kedge_problem{job="kedge",instance="c",problem="KedgeDiskSlow",severity="warning"}', values: '1x60'}
       - {series: 'kedge_problem{job="kedge",instance="d",problem="KedgeRestarting",severity="warning"}', values: '1x60'}
       - {series: 'kedge_control_plane_certificate_expiry_timestamp_seconds{job="kedge",instance="kubeadm"}', values: '9000x60'}
@@ -313,5 +315,6 @@ tests:
         exp_samples:
           - {labels: '{alertname="KedgeNeedsOperator",instance="a",severity="critical"}', value: 1}
           - {labels: '{alertname="KedgeNeedsOperator",instance="b",severity="warning"}', value: 1}
+          - {labels: '{alertname="KedgeNeedsOperator",instance="hub",severity="warning"}', value: 1}
           - {labels: '{alertname="KedgeNeedsOperator",instance="k3s",severity="warning"}', value: 1}
           - {labels: '{alertname="KedgeRestarting",instance="d",severity="warning"}', value: 1}
