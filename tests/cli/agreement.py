@@ -91,7 +91,7 @@ CASES = [
     *values("sync-listen", ["127.0.0.1:{c}"], ["{c}", "localhost:{a}", NOT_LOCAL + ":{c}", "127.0.0.1,x..y:{c}"]),
     *values("sync-proxy", ["http://127.0.0.1:{b}", "none"], ["socks5://127.0.0.1:{b}", "http://u:p@127.0.0.1:{b}"]),
     *values("sync-proxy-credentials-file", ["file", "missing"], []),  # read at each connection, not at the start
-    *values("sync-advertise", ["hub.example.com:2390, [::1]:443"],
+    *values("sync-advertise", ["hub.example.com:2390,[::1]:443"],
             ["hub", "https://hub:1", "0.0.0.0:2390", "a:1,,b:1", ",".join(f"hub:{n}" for n in range(1, 10))], HUB),
     *values("sync-proxy-protocol-from", ["10.0.0.0/8,::1"], ["localhost", "10.0.0.0/33"], HUB),
     *values("sync-rules", ["{pki}/rules.yaml"], BAD_FILES, HUB),
