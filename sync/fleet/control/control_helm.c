@@ -85,6 +85,17 @@ static bool share_namespace(const struct live_object *a, const struct live_objec
 
 /* --- hooks ------------------------------------------------------------------------------------ */
 
+/* The output of `helm template` has no record, so that of another team must not take its place. */
+static bool may_claim(const struct helm_records *records, const struct live_object *record,
+		      const struct live_object *hook)
+{
+	const struct fleet_member *member = &hook->member;
+
+	return member->helm.is_written_by_helm || member->helm.operation ||
+	       share_namespace(record, hook) ||
+	       !control_find_placement(records->controller, bytes_of_string(member->placement));
+}
+
 /* The newest record that has the hook and is not newer than it.  If that may be an unreadable one,
  * the hook's key serves as its ID, so that a delete hook is still recognized.  A record of the
  * hook's own Placement comes first, because any team can write a record that names the hook. */
@@ -99,7 +110,7 @@ static const struct live_object *find_creator(const struct helm_records *records
 		const char *id;
 		bool is_own = slice_is(object_key_namespace(record->key), hook->member.placement);
 
-		if (creator && !is_own)
+		if (!is_own && (creator || !may_claim(records, record, hook)))
 			continue;
 		/* The date may have been set back, and an import assigns new revisions. */
 		if (record->member.helm.created_s > hook->member.helm.created_s &&

@@ -243,10 +243,22 @@ static void the_record_of_another_team_does_not_withdraw_a_hook(void **state)
 	put_record("team", 2, "uninstalled",
 		   "'hooks':[{'kind':'Job','name':'migrate','path':'other.yaml',"
 		   "'manifest':'metadata: {namespace: shop}'}]");
-	put_plain(JOB, "Job", HOOK("pre-install"));
+	put_plain(JOB, "Job", HOOK("pre-install") BY("helm"));
 	hub_run(1);
 	assert_label(JOB, "");
 	assert_hook(JOB, "install app app/my_hooks.yaml#1");
+}
+
+static void a_placed_hook_that_helm_did_not_write_ignores_other_teams(void **state)
+{
+	(void)state;
+	put_record("team", 1, "uninstalled",
+		   "'hooks':[{'kind':'Job','name':'migrate','path':'other.yaml',"
+		   "'manifest':'metadata: {namespace: shop}'}]");
+	put_plain(JOB, "Job", HOOK("pre-install") BY("kubectl"));
+	hub_run(1);
+	assert_label(JOB, "");
+	assert_hook(JOB, "");
 }
 
 static void a_binding_of_people_is_delivered_with_a_warning(void **state)
@@ -463,6 +475,7 @@ int main(void)
 		WITH_HUB(the_definition_of_a_subchart_needs_an_unambiguous_install),
 		WITH_HUB(hooks_are_matched_with_the_record),
 		WITH_HUB(the_record_of_another_team_does_not_withdraw_a_hook),
+		WITH_HUB(a_placed_hook_that_helm_did_not_write_ignores_other_teams),
 		WITH_HUB(a_binding_of_people_is_delivered_with_a_warning),
 		WITH_HUB(a_role_of_kedge_is_not_delivered_even_with_a_label),
 		WITH_HUB(a_hook_that_only_the_scan_finds_is_in_the_same_revision),
