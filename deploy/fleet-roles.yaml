@@ -95,6 +95,13 @@ spec:
       message: this Role may allow acting as a ServiceAccount, so you need the verb "escalate" to change or delete it
       reason: Forbidden
 
+    # This annotation ends the warning about a binding with which people can change sites through their twins.
+    - expression: >-
+        object == null || object.?metadata.?annotations[?'kedge.dev/site-access'].orValue('') == '' ||
+        variables.rights.name(variables.home).check('use').allowed()
+      message: the annotation kedge.dev/site-access needs the verb "use" on the Placement
+      reason: Forbidden
+
     - expression: >-
         variables.resource != '/services' || variables.home != 'kube-system' ||
         variables.versions[0].name != 'kedge-commands' || variables.rights.check('use').allowed()

@@ -129,6 +129,9 @@ check_policy() {
 	check "or take it back" policy_refuses "$foreign" "${wide[@]}" label deployment guest kedge.dev/placement- "$dry"
 	check "or delete it" policy_refuses "$foreign" "${wide[@]}" delete --raw '/apis/apps/v1/namespaces/ours/deployments'
 	check "or delete kedge's Service" policy_refuses 'this Service' "${wide[@]}" -n kube-system delete service kedge-commands "$dry"
+	check "the deployer binds a person" "${wide[@]}" create rolebinding self --clusterrole admin --user wide
+	check "but cannot end the warning" policy_refuses 'the annotation' \
+		"${wide[@]}" annotate rolebinding self kedge.dev/site-access=true "$dry"
 	check "a role has the verb use" cluster_role use '' \
 		'[{apiGroups: [kedge.dev], resources: [placements], resourceNames: [theirs], verbs: [use]}]'
 	check "it is bound" hub_only clusterrolebinding use --clusterrole use --user wide
