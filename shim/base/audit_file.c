@@ -19,6 +19,7 @@ struct audit_file {
 	char *path; /* NULL: stdout */
 	int fd;	    /* -1: it has to be opened */
 	int64_t bytes;
+	bool is_failing;
 	struct line_writer lines;
 };
 
@@ -86,9 +87,8 @@ static bool find_file(struct audit_file *file, size_t size)
 /* --- lines ------------------------------------------------------------------------------------ */
 
 /* A line is there whole or not at all: of one that a full disk cut off, the rest is taken away. */
-static bool write_line(void *context, const char *line, size_t size)
+static bool write_whole(struct audit_file *file, const char *line, size_t size)
 {
-	struct audit_file *file = context;
 	size_t done = 0;
 
 	if (!find_file(file, size))
@@ -104,6 +104,19 @@ static bool write_line(void *context, const char *line, size_t size)
 		done = 0;
 	file->bytes += done == size ? (int64_t)size : 0;
 	return done == size;
+}
+
+/* The file itself reports a gap only if it recovers before the process ends. */
+static bool write_line(void *context, const char *line, size_t size)
+{
+	struct audit_file *file = context;
+	const bool was_failing = file->is_failing;
+
+	file->is_failing = !write_whole(file, line, size);
+	if (file->is_failing && !was_failing)
+		log_warn("cannot write the audit log, so its entries are dropped",
+			 LOG_STRING("why", strerror(errno)));
+	return !file->is_failing;
 }
 
 bool audit_file_put(const char *line, size_t size)

@@ -222,6 +222,7 @@ test_disk() {
 	disk=/proc/$(cat fleet/kedge.pid)/cwd/small
 	flood 500
 	check "it accepts changes" fleet create configmap lost
+	check "and warns once" eventually prints 1 grep -c 'cannot write the audit log.*No space left' fleet/log
 	rm "$disk/filler"
 	fleet create configmap kept >/dev/null
 	check "the log resumes" records "$disk/audit.log" 'kedge-admin create configmaps/default/kept done .*'
