@@ -128,6 +128,11 @@ int site_batch_finish(const struct invocation *call, const struct enrol_invitati
 	      "reachable, repeat the command and use its new token, or label the sites with "
 	      "kubectl.\n",
 	      stderr);
+	if (enrol_batch_count(batch, BATCH_SKIPPED) + 1 == batch->count)
+		fputs("A token for only one name counts as that site's own token, so run `kedge "
+		      "site "
+		      "remove NAME` before you repeat the command.\n",
+		      stderr);
 	return EXIT_FAILED;
 }
 
