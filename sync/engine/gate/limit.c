@@ -2,6 +2,7 @@
 #include "sync/engine/gate/limit.h"
 
 #include "sync/engine/gate/gate.h"
+#include "sync/engine/gate/ignore.h"
 #include "sync/rules/hub_limit.h"
 
 static enum err check_label(const struct reading *reading, const struct rules_key *key,
@@ -38,6 +39,11 @@ enum err limit_check(const struct reading *reading, struct arena *arena, struct 
 		cause = hub_limit_check_value(kind, &key, reading->visible->value);
 	if (!cause)
 		return kind->runs_pods ? check_label(reading, &key, arena, ret_why) : ERR_OK;
+	if (reading->visible->present &&
+	    !ignore_is_from_cloud(reading->stamper->scope, reading->state))
+		cause = "the hub says that this site wrote the object, for example before a "
+			"restore. "
+			"Rejecting the change discards that version at the hub too";
 	return slice_join(arena,
 			  (struct bytes[]){BYTES_LITERAL(LIMIT_MARK), bytes_of_string(cause)}, 2,
 			  ret_why)
