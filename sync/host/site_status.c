@@ -254,6 +254,8 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 		if (daemon->options.advertise[0])
 			out_format(out, "sync-advertise", "%s", daemon->options.advertise);
 	} else {
+		const struct gates *gates = rules_gates_at(daemon->rules[PROFILE_TWIN], 0);
+
 		out_format(out, "role", "site");
 		out_format(out, "site", "%s", daemon->identity.name);
 		out_format(out, "profile", "%s", rules_profile_words[daemon->identity.profile]);
@@ -268,6 +270,8 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 				   (long long)links_next_dial_ms(daemon->links) / 1000);
 		if (daemon->addresses.book.all.count > 1)
 			out_format(out, "known-addresses", "%s", daemon->addresses.text);
+		if (gates->hub_manages.size)
+			out_bytes(out, "hub-manages", gates->hub_manages);
 		if (links_proxy(daemon->links))
 			out_format(out, "proxy", "%s", links_proxy(daemon->links));
 		if (daemon->registry.prefix[0])

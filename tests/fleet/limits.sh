@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # limits.sh : delivery to a site with the gate hub-manages, with real API servers and Helm; the loss of its database, a
-# restore and a downgrade. HUB=sqlite (the default) or HUB=etcd. PARTS selects delivery or losses.
+# restore and a downgrade. HUB=sqlite (the default) or HUB=etcd. PARTS selects doctor, delivery or losses.
 # Ends with "N passed, N failed".
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -92,6 +92,18 @@ delivery() {
 	"$root/tests/kube/cluster.sh" stop "$work/berlin"
 }
 
+doctor_says() { # TEXT FLAG...
+	grep "$1" <<<"$("$kedge" doctor --output json "${@:2}")"
+}
+
+doctor() {
+	echo "{data-dir: $work/plain/data, sync-rules: $work/rules.yaml}" >"$work/limited.yaml"
+	once "doctor shows the limit of the running server" \
+		doctor_says 'only applications in the namespaces shop' --data-dir "$work/berlin/data"
+	once "it warns about a limit that is only in the file" \
+		doctor_says 'does not apply that list' --config-file "$work/limited.yaml"
+}
+
 losses() {
 	local own=/registry/roles/kube-system/own later=/registry/roles/kube-system/later
 	store put $own 1 >/dev/null
@@ -115,6 +127,7 @@ losses() {
 	site_start berlin
 	once "a restored site does not trust writes that carry its own name" \
 		eventually prints "/bootstrap/0123456789ab ${later#/registry/}" pending
+	once "it says that they may be its own" ends_with 0 'says that this site wrote' berlin pending list --output json
 	once "an operator approves them" berlin pending approve --all
 	once "the site has its object again" has_key $later
 }
@@ -131,5 +144,5 @@ if [ "${HUB:-}" != etcd ]; then
 	site_start common && kedge_stop "$work/common"
 	once "another profile does not turn the limit off" refuses_to_start "$kedge" common
 fi
-for part in ${PARTS:-delivery losses}; do $part; done
+for part in ${PARTS:-doctor delivery losses}; do $part; done
 finish

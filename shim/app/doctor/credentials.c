@@ -5,6 +5,7 @@
 #include "shim/base/small_file.h"
 #include "sync/enrol/join.h"
 #include "sync/enrol/markers.h"
+#include "sync/object/object_json.h"
 #include "sync/rules/gates.h"
 
 #include <fcntl.h>
@@ -51,9 +52,19 @@ static void check_settings(struct doctor *doctor, struct rules *rules)
 			     "site replace NAME` cannot restore the cluster");
 }
 
-static void describe_limit(struct doctor *doctor, struct bytes list)
+/* A server that syncs may have loaded other rules than the file now contains. */
+static void describe_limit(struct doctor *doctor, struct bytes configured, const json_t *status)
 {
-	if (list.size)
+	const struct bytes list = object_json_is(status, "role", "site")
+					  ? bytes_of_string(object_json_text(status, "hub-manages"))
+					  : configured;
+
+	if (configured.size && !bytes_equal(configured, list))
+		findings_say(doctor->findings, FINDING_WARNING, "hub-manages", "Restart kedge",
+			     "the rule file limits the hub to the namespaces %.*s, but the running "
+			     "server does not apply that list",
+			     (int)configured.size, (const char *)configured.data);
+	else if (list.size)
 		findings_say(doctor->findings, FINDING_OK, "hub-manages", "",
 			     "the hub manages only applications in the namespaces %.*s",
 			     (int)list.size, (const char *)list.data);
@@ -84,13 +95,14 @@ struct rules *doctor_twin_rules(const struct config *config)
 	return identity.profile == PROFILE_TWIN ? load_rules(config, PROFILE_TWIN) : NULL;
 }
 
-void doctor_credentials(struct doctor *doctor, const struct enrol_identity *identity)
+void doctor_credentials(struct doctor *doctor, const struct enrol_identity *identity,
+			const json_t *status)
 {
 	struct rules *rules = load_rules(doctor->config, identity->profile);
 
 	if (rules) {
 		check_settings(doctor, rules);
-		describe_limit(doctor, rules_gates_at(rules, 0)->hub_manages);
+		describe_limit(doctor, rules_gates_at(rules, 0)->hub_manages, status);
 	}
 	rules_free(rules);
 	if (markers_is_replacing(doctor->config->data_dir))

@@ -10,6 +10,7 @@
 
 #include "shim/app/config/config.h"
 
+#include <jansson.h>
 #include <sys/types.h>
 
 struct doctor {
@@ -36,7 +37,9 @@ void doctor_certificates(struct doctor *doctor);
 void doctor_kube(struct doctor *doctor);
 /* credentials.c */
 struct enrol_identity;
-void doctor_credentials(struct doctor *doctor, const struct enrol_identity *identity);
+/* `status` is that of the running server, or NULL. */
+void doctor_credentials(struct doctor *doctor, const struct enrol_identity *identity,
+			const json_t *status);
 /* Returns the sync rules, or NULL if they cannot be loaded or the site has no twin. */
 struct rules *doctor_twin_rules(const struct config *config);
 /* The same, whatever the site's profile is. */

@@ -116,22 +116,26 @@ static bool look_at_route(struct doctor *doctor, const char *address, const char
 	return !result;
 }
 
-/* Only the running server can test admission: a second link would displace its own. */
-static void look_at_admission(struct doctor *doctor)
+static json_t *read_status(void)
 {
 	static const char *const words[] = {"/proc/self/exe", "status", "--output", "json", NULL};
 	struct buffer out = BUFFER_INIT(MIB);
-	const char *step, *text;
 	json_t *status = NULL;
 
 	if (!bounded_command(CONNECT_TIMEOUT_S, words, &out))
 		status = json_loadb((const char *)buffer_bytes(&out).data, out.size, 0, NULL);
-	step = json_string_value(json_object_get(status, "failed-step"));
-	text = json_string_value(json_object_get(status, "hub"));
+	buffer_fini(&out);
+	return status;
+}
+
+/* Only the running server can test admission: a second link would displace its own. */
+static void look_at_admission(struct doctor *doctor, const json_t *status)
+{
+	const char *step = json_string_value(json_object_get(status, "failed-step"));
+	const char *text = json_string_value(json_object_get(status, "hub"));
+
 	if (step && text)
 		report_failure(doctor, "hub", "the running server is disconnected", text);
-	json_decref(status);
-	buffer_fini(&out);
 }
 
 /* --- the site --------------------------------------------------------------------------------- */
@@ -172,6 +176,7 @@ static void look_at_site(struct doctor *doctor, struct enrol_self *self)
 	struct enrol_identity identity;
 	struct address_book book;
 	bool is_reachable = false;
+	json_t *status;
 
 	enrol_self_identity(self, &identity);
 	if (!enrol_self_credentials(self, &pem))
@@ -180,11 +185,13 @@ static void look_at_site(struct doctor *doctor, struct enrol_self *self)
 	for (size_t i = 0; pem.ca && i < book.all.count; i++)
 		is_reachable |=
 			look_at_route(doctor, book.all.at[i], pem.ca, i >= book.preferred_count);
-	if (is_reachable && doctor->server)
-		look_at_admission(doctor);
+	status = doctor->server ? read_status() : NULL;
+	if (is_reachable)
+		look_at_admission(doctor, status);
 	look_at_certificate(doctor, &identity);
 	look_at_duplicate(doctor);
-	doctor_credentials(doctor, &identity);
+	doctor_credentials(doctor, &identity, status);
+	json_decref(status);
 	enrol_credentials_fini(&pem);
 }
 
