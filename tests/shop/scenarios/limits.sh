@@ -19,6 +19,11 @@ object() { echo "{apiVersion: $1, kind: $2, metadata: {name: probe, namespace: $
 deliver() { object "$@" | fleet create --validate=false -f -; }
 create_chart() { object helm.cattle.io/v1 HelmChart shop 'spec: {chart: app}' | twin berlin create --validate=false -f -; }
 
+hub_may_not_decide() { # COUNT
+	on hub kedge pending list --site berlin --output json |
+		holds ".[\"held-at-sites\"] | debug | (map(.count) | add) == $1 and all(.key and .[\"hub-may-decide\"] == false)"
+}
+
 held_changes() {
 	verify "the hub delivers a privileged Job" deliver batch/v1 Job shop "spec: {template: {spec: $PRIVILEGED}}"
 	await "admission refuses its Pod" shows 'violates PodSecurity' kube first --namespace shop get events || return
@@ -30,9 +35,7 @@ held_changes() {
 	local held='helm.cattle.io/helmcharts/shop/probe namespaces/payments namespaces/shop pods/shop/probe rolebindings/shop/probe'
 	await "the site holds exactly these" prints "$held" pending || return
 	await "the Placement shows that" site_is shop Held
-	await "the hub lists them" shows payments on hub kedge pending list --site berlin
-	on hub kedge pending approve --all --site berlin
-	verify "the hub cannot approve them" prints "$held" pending
+	await "the hub cannot approve them" hub_may_not_decide 5
 	verify "the level stays" is_baseline first shop
 	verify "the site has no such Pod" omits probe kube first --namespace shop get pods
 	verify "the twin stops" on hub systemctl stop kedge-twin@berlin

@@ -494,6 +494,29 @@ static void an_older_site_gets_one_object_of_a_resource_in_each_transaction(void
 	assert_false(settings_share_a_revision(OSLO));
 }
 
+static void put_namespace(const char *registry, const char *annotation)
+{
+	hub_put(TEXT("%snamespaces/shop", registry),
+		object_of("Namespace", FLEET_UID, TEXT("'annotations':{'%s':'x'},", annotation),
+			  "'spec':{}"));
+}
+
+static void the_metadata_of_a_tool_does_not_update_a_namespace(void **state)
+{
+	int64_t written;
+
+	(void)state;
+	begin();
+	put_namespace(BERLIN, "local");
+	written = hub_find(JSON(BERLIN "namespaces/shop")).mod_revision;
+	put_namespace(FLEET_OBJECTS, "meta.helm.sh/release-name");
+	assert_string_equal(settle(), "Complete");
+	assert_int_equal(hub_find(JSON(BERLIN "namespaces/shop")).mod_revision, written);
+	put_namespace(FLEET_OBJECTS, "team");
+	assert_string_equal(settle(), "Complete");
+	assert_true(hub_find(JSON(BERLIN "namespaces/shop")).mod_revision > written);
+}
+
 static void an_answer_with_a_key_outside_its_range_fails_the_step(void **state)
 {
 	enum fleet_step step;
@@ -571,6 +594,7 @@ int main(void)
 		cmocka_unit_test(an_object_can_move_back_with_other_content),
 		cmocka_unit_test(a_site_whose_secrets_may_be_held_gets_no_secrets),
 		cmocka_unit_test(a_namespace_that_the_rule_file_excludes_is_refused),
+		cmocka_unit_test(the_metadata_of_a_tool_does_not_update_a_namespace),
 		cmocka_unit_test(an_answer_with_a_key_outside_its_range_fails_the_step),
 		cmocka_unit_test(a_release_follows_a_record_with_the_largest_sequence),
 		cmocka_unit_test(deliveries_wait_while_many_are_on_their_way),

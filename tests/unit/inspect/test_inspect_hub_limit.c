@@ -52,7 +52,7 @@ static void test_only_applications_arrive(void **state)
 		{false, "/registry/secrets/shop/c", TYPED("c", "null")},
 		{false, "/registry/configmaps/shop/d", "k8s:enc:aescbc:v1:key:ciphertext"},
 	};
-	int64_t held = 0;
+	int64_t held = 0, wrong = 0;
 
 	(void)state;
 	start_limited(LIMIT, LEVEL("baseline"));
@@ -62,10 +62,13 @@ static void test_only_applications_arrive(void **state)
 	set_gates(BERLIN, LIMIT); /* A start reviews all held changes. */
 	run();
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
-		if (cases[i].arrives != (rig_get(site, cases[i].key) != NULL))
-			fail_msg("%s", cases[i].key);
+		if (cases[i].arrives != (rig_get(site, cases[i].key) != NULL)) {
+			print_error("wrong outcome for %s\n", cases[i].key);
+			wrong++;
+		}
 		held += !cases[i].arrives;
 	}
+	assert_int_equal(wrong, 0);
 	expect_held(held);
 	decide("pending approve --all");
 	finish();
@@ -104,6 +107,21 @@ static void test_a_workload_waits_for_the_label(void **state)
 	run();
 	run();
 	assert_non_null(rig_get(site, WEB));
+	finish();
+}
+
+static void test_a_namespace_that_both_sides_create_is_not_held(void **state)
+{
+	const char *key = "/registry/namespaces/payments";
+
+	(void)state;
+	start_limited(LIMIT, "");
+	put_at(site, key, "Namespace", LEVEL("baseline"), "");
+	rig_put(hub, key,
+		"{\"kind\":\"Namespace\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"payments\","
+		"\"uid\":\"other\"" LABEL "},\"spec\":{}}");
+	deliver();
+	assert_true(hub_limit_is_enforced(bytes_of_string(rig_get(site, key))));
 	finish();
 }
 
@@ -156,6 +174,7 @@ int main(void)
 		cmocka_unit_test(test_only_applications_arrive),
 		cmocka_unit_test(test_deletions_stay_held_when_the_limit_ends),
 		cmocka_unit_test(test_a_workload_waits_for_the_label),
+		cmocka_unit_test(test_a_namespace_that_both_sides_create_is_not_held),
 		cmocka_unit_test(test_another_gate_does_not_hide_the_limit),
 	};
 	int failed = cmocka_run_group_tests(values, NULL, NULL);
