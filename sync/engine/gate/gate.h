@@ -12,7 +12,8 @@
  *   the link was cut, one delete too many, a deletion that takes much along, Secrets.  Until a
  *   person approves or rejects it, or nothing is left that differs.
  *
- * Some unfit changes need no operator, and are ignored (ignore.h).
+ * Some unfit changes need no operator, and are ignored (ignore.h).  A change beyond the limit of a
+ * hub is unfit too (limit.h).
  *
  * The direction of a rule is heeded here, by who receives.  A row that only goes up is sent down
  * all the same, and held: a vector that counted what was kept back would say of it, once the rules

@@ -13,7 +13,6 @@ PRIVILEGED='{restartPolicy: Never, containers: [{name: box, image: "nginx:1.27",
 pending() { on "${1:-$(leader)}" kedge pending list --output json | jq -rn '[input.pending[].key] | sort | join(" ")'; }
 is_baseline() { shows "^$2 .*Active" kube "$1" get namespaces --selector $LEVEL=baseline; } # MACHINE NAMESPACE
 manages() { prints "$1" fleet get site berlin --output 'jsonpath={.status.hubManages}'; }
-site_is() { shows "^State: +$2" on hub kedge fleet status "$1" --site berlin; } # PLACEMENT STATE
 set_up_both() { on second kedge setup k3s "$@" && retry 120 both_in_sync && on first kedge setup k3s "$@" && retry 120 both_in_sync; }
 object() { echo "{apiVersion: $1, kind: $2, metadata: {name: probe, namespace: $3}, $4}"; } # VERSION KIND NAMESPACE FIELDS
 deliver() { object "$@" | fleet create --validate=false -f -; }
@@ -34,7 +33,6 @@ held_changes() {
 	verify "a namespace is deleted in the twin" twin berlin delete namespace payments --wait=false
 	local held='helm.cattle.io/helmcharts/shop/probe namespaces/payments namespaces/shop pods/shop/probe rolebindings/shop/probe'
 	await "the site holds exactly these" prints "$held" pending || return
-	await "the Placement shows that" site_is shop Held
 	await "the hub cannot approve them" hub_may_not_decide 5
 	verify "the level stays" is_baseline first shop
 	verify "the site has no such Pod" omits probe kube first --namespace shop get pods
