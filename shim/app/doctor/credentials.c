@@ -65,7 +65,7 @@ static void describe_limit(struct doctor *doctor, struct bytes configured, const
 			     "server does not apply that list",
 			     (int)configured.size, (const char *)configured.data);
 	else if (list.size)
-		findings_say(doctor->findings, FINDING_OK, "hub-manages", "",
+		findings_say(doctor->findings, FINDING_OK, "hub-manages", NULL,
 			     "the hub manages only applications in the namespaces %.*s",
 			     (int)list.size, (const char *)list.data);
 	else
