@@ -119,6 +119,8 @@ case_rights() {
 	apiserver=$(pgrep -P "$(cat "$work/fleet/kedge.pid")")
 	check "the aggregator's certificate is accepted" prints 200 "$root/tests/fleet/egress_request.py" "$apiserver" $api "$pki/client"
 	check "another certificate is refused" prints 403 "$root/tests/fleet/egress_request.py" "$apiserver" $api "$work/ann"
+	check "so is that of the socket itself" prints 403 "$root/tests/fleet/egress_request.py" "$apiserver" $api "$pki/server"
+	check "the API server does not complain about it" prints '' sed -n '/invalid certificate/p' "$work/fleet/log"
 	check "a proxy has none" prints 403 "$root/tests/fleet/egress_request.py" "$apiserver" $api
 	fleet get apiservice $api_service -o json | jq '{apiVersion, kind, spec} | .spec.group = "commands.other.dev" |
 		.metadata.name = "v1alpha1.commands.other.dev"' >"$work/other.json"

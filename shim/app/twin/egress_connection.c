@@ -62,11 +62,11 @@ static bool accept_connect(struct egress_connection *connection)
 
 /* --- the request ------------------------------------------------------------------------------ */
 
-static bool has_own_certificate(const SSL *tls)
+static bool has_certificate(const SSL *tls, const X509 *client)
 {
 	const X509 *presented = SSL_get0_peer_certificate(tls);
 
-	return presented && !X509_cmp(presented, SSL_get_certificate(tls));
+	return presented && !X509_cmp(presented, client);
 }
 
 /* If the socket were closed now, the API server's next write would fail, and it would discard the
@@ -82,17 +82,18 @@ static void await_disconnect(struct egress_connection *connection)
 		continue;
 }
 
-static void serve_request(struct egress_connection *connection)
+static void serve_request(struct egress_connection *connection, const X509 *client)
 {
 	connection->is_complete = read_head(connection);
 	if (!connection->is_complete && connection->head.size < KUBELET_HEAD_BYTES_MAX)
 		return;
-	connection->is_trusted = has_own_certificate(connection->tls);
+	connection->is_trusted = has_certificate(connection->tls, client);
 	connection->service->serve(connection);
 	await_disconnect(connection);
 }
 
-void egress_connection_serve(const struct egress_service *service, SSL_CTX *identity, int fd)
+void egress_connection_serve(const struct egress_service *service, SSL_CTX *identity,
+			     const X509 *client, int fd)
 {
 	struct egress_connection connection = {.service = service, .fd = fd};
 	const struct timeval wait = {.tv_sec = REQUEST_WAIT_S};
@@ -105,6 +106,6 @@ void egress_connection_serve(const struct egress_service *service, SSL_CTX *iden
 	connection.tls = SSL_new(identity);
 	if (connection.tls && SSL_set_fd(connection.tls, fd) == 1 &&
 	    SSL_accept(connection.tls) == 1)
-		serve_request(&connection);
+		serve_request(&connection, client);
 	SSL_free(connection.tls);
 }

@@ -38,7 +38,8 @@ struct egress_service {
 };
 
 /* Returns when the API server has disconnected, or another thread has called shutdown() on the
- * socket.  Both ends use the certificate of `identity`.  The caller closes fd. */
-void egress_connection_serve(const struct egress_service *service, SSL_CTX *identity, int fd);
+ * socket.  `client` is the content of client.crt.  The caller closes fd. */
+void egress_connection_serve(const struct egress_service *service, SSL_CTX *identity,
+			     const X509 *client, int fd);
 
 #endif

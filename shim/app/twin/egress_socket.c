@@ -3,6 +3,7 @@
 
 #include "shim/app/cli/verb.h"
 #include "shim/base/exit.h"
+#include "shim/net/cert_dir.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -27,6 +28,7 @@ struct egress_slot {
 struct egress_socket {
 	const struct egress_service *service;
 	SSL_CTX *identity;
+	X509 *client; /* the only certificate that is trusted */
 	int fd;
 	struct sockaddr_un address;
 	pthread_t thread;
@@ -39,7 +41,8 @@ static void *serve_slot(void *context)
 {
 	struct egress_slot *slot = context;
 
-	egress_connection_serve(slot->owner->service, slot->owner->identity, slot->fd);
+	egress_connection_serve(slot->owner->service, slot->owner->identity, slot->owner->client,
+				slot->fd);
 	shutdown(slot->fd, SHUT_RDWR);
 	slot->is_done = true;
 	return NULL;
@@ -121,9 +124,20 @@ static int defer_verification(X509_STORE_CTX *store, void *context)
 	return 1;
 }
 
+static bool load_pair(SSL_CTX *identity, const struct apiserver_files *files,
+		      const char *certificate, const char *key)
+{
+	char path[APISERVER_PATH_BYTES];
+
+	apiserver_files_path(files, certificate, path);
+	if (SSL_CTX_use_certificate_chain_file(identity, path) != 1)
+		return false;
+	apiserver_files_path(files, key, path);
+	return SSL_CTX_use_PrivateKey_file(identity, path, SSL_FILETYPE_PEM) == 1;
+}
+
 static bool load_identity(struct egress_socket *egress, const struct apiserver_files *files)
 {
-	char certificate[APISERVER_PATH_BYTES], key[APISERVER_PATH_BYTES];
 	SSL_CTX *identity = SSL_CTX_new(TLS_server_method());
 
 	egress->identity = identity;
@@ -132,11 +146,15 @@ static bool load_identity(struct egress_socket *egress, const struct apiserver_f
 	SSL_CTX_set_verify(identity, SSL_VERIFY_PEER, NULL);
 	SSL_CTX_set_cert_verify_callback(identity, defer_verification, NULL);
 	SSL_CTX_set_num_tickets(identity, 0);
-	apiserver_files_path(files, APISERVER_EGRESS_CLIENT ".crt", certificate);
-	apiserver_files_path(files, APISERVER_EGRESS_CLIENT ".key", key);
-	return SSL_CTX_set_min_proto_version(identity, TLS1_3_VERSION) == 1 &&
-	       SSL_CTX_use_certificate_chain_file(identity, certificate) == 1 &&
-	       SSL_CTX_use_PrivateKey_file(identity, key, SSL_FILETYPE_PEM) == 1;
+	if (!load_pair(identity, files, APISERVER_EGRESS_CLIENT ".crt",
+		       APISERVER_EGRESS_CLIENT ".key"))
+		return false;
+	egress->client = X509_dup(SSL_CTX_get0_certificate(identity));
+	/* The aggregator logs each response whose certificate has no host name.  If these files are
+	 * unusable, the API server does not start, and says why. */
+	if (egress->service->is_aggregated_api)
+		(void)load_pair(identity, files, CERT_DIR_CERT, CERT_DIR_KEY);
+	return egress->client && SSL_CTX_set_min_proto_version(identity, TLS1_3_VERSION) == 1;
 }
 
 /* For an address without a name, Linux chooses an unused abstract name. */
@@ -196,5 +214,6 @@ void egress_socket_stop(struct egress_socket *egress)
 	if (egress->fd >= 0)
 		close(egress->fd);
 	SSL_CTX_free(egress->identity);
+	X509_free(egress->client);
 	free(egress);
 }
