@@ -55,9 +55,13 @@ static int request(const struct kube_api *api, const struct kube_call *call,
 		   struct buffer *response, const char **ret_why)
 {
 	char address[HOST_PORT_BYTES];
-	const struct https_client client = {address,	   api->ca_file, api->cert_file,
-					    api->key_file, WAIT_MS,	 api->before_handshake,
-					    call->method};
+	const struct https_client client = {.address = address,
+					    .ca_file = api->ca_file,
+					    .cert_file = api->cert_file,
+					    .key_file = api->key_file,
+					    .wait_ms = WAIT_MS,
+					    .before_handshake = api->before_handshake,
+					    .method = call->method};
 	char *body = json_dumps(call->body, JSON_COMPACT);
 	int status;
 

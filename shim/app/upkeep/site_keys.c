@@ -17,8 +17,11 @@ json_t *site_keys_post(const char *target, json_t *request)
 {
 	char url[HOST_VALUE_BYTES], ca[HOST_VALUE_BYTES], cert[HOST_VALUE_BYTES],
 		key[HOST_VALUE_BYTES];
-	const struct https_client client = {
-		url + strlen(SCHEME), ca, cert, key, WAIT_MS, NULL, NULL};
+	const struct https_client client = {.address = url + strlen(SCHEME),
+					    .ca_file = ca,
+					    .cert_file = cert,
+					    .key_file = key,
+					    .wait_ms = WAIT_MS};
 	struct buffer response = BUFFER_INIT(RESPONSE_BYTES_MAX);
 	char *text = json_dumps(request, JSON_COMPACT);
 	json_t *result = NULL;
