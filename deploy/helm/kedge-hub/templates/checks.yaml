@@ -1,6 +1,10 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */}}
 {{- /* Checks that involve several values. values.schema.json checks each value by itself. */}}
 {{- $etcd := .Values.etcd }}
+{{- /* This check only prevents an outage. Without lookup, prepare-volume.sh still protects the CA. */}}
+{{- if and (not $etcd.endpoints) (lookup "apps/v1" "Deployment" .Release.Namespace (include "kedge.name" (list . "hub"))) }}
+  {{- fail "etcd.endpoints is missing, but the hubs of this release run on etcd" }}
+{{- end }}
 {{- if and $etcd.endpoints (eq .Values.audit.destination "volume") }}
   {{- fail "audit.destination must be stdout, because hubs on etcd have no volume" }}
 {{- end }}
