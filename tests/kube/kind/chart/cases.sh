@@ -202,7 +202,9 @@ test_other_mode() {
 		once "it names the cause" ends_with 0 'already has one on the volume' logs_of store create-cas
 		once "it creates no CA" prints_nothing kubectl get secret kedge-ca --ignore-not-found
 	else
-		mode=volume once "an upgrade forgets etcd" with_chart upgrade
+		mode=volume once "an upgrade without etcd fails" ends_with 1 'etcd.endpoints is missing' with_chart upgrade
+		uninstall
+		mode=volume once "a reinstallation omits etcd" with_chart install
 		soon "the hub creates no CA" ends_with 0 'already has one for hubs on etcd' kubectl logs kedge-hub-0 -c prepare-volume
 	fi
 	once "the right values work again" with_chart upgrade "${WAIT[@]}"

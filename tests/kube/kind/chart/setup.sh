@@ -50,8 +50,8 @@ prepare_cluster() {
 }
 
 stop_oslo() {
-	end_process "$work/oslo/api/apiserver.pid" KILL
-	end_process "$work/oslo/pid" KILL
+	local file
+	for file in "$work"/oslo/api/*.pid "$work/oslo/pid"; do end_process "$file" KILL; done
 }
 
 remove_cluster() {
@@ -70,7 +70,7 @@ start_oslo() { # with the token on standard input
 		>"$work/oslo/log" 2>&1 &
 	echo $! >"$work/oslo/pid"
 	disown
-	"$root/tests/kube/cluster.sh" apiserver "$work/oslo/api" "$url"
+	"$root/tests/kube/cluster.sh" start "$work/oslo/api" "$url"
 }
 
 # Like a new disk, a local volume belongs to root until the kubelet applies fsGroup.
