@@ -163,7 +163,8 @@ test_wrong_settings() {
 	once "the site writes" oslo annotate --overwrite configmap probe "value=$value"
 	soon "the hub still syncs" ends_with 0 "$value" hub get configmap probe --sites oslo -o json
 	[ "$mode" = volume ] || once "the old fleet servers still answer" fleet get placement shop
-	once "helm rollback repairs the release" "$helm" rollback kedge "${WAIT[@]}"
+	# With --wait, Helm 4 reports a failure if it still sees the crashing Pod.
+	once "helm rollback repairs the release" "$helm" rollback kedge
 	check_sync "after the repair"
 }
 
