@@ -69,6 +69,14 @@ open_ports_of_hub() {
 		sort -u | xargs
 }
 
+add_site() { # NAME
+	local pod
+	once "$1 gets a token with the advertised address" into token hub site add "$1"
+	for pod in $(pods_of hub); do
+		soon "$pod knows $1" ends_with 0 "$1" kubectl exec "$pod" -c hub -- kedge site list
+	done
+}
+
 test_install() {
 	local pod
 	rm -f "$work/twin.conf"
@@ -86,7 +94,7 @@ test_install() {
 		openssl x509 -noout -enddate < <(in_server fleet cat /var/lib/kedge/fleet/server.crt)
 	once "the fleet sees only its own directory" prints fleet in_server fleet ls /var/lib/kedge
 	once "the datastore has no network port" prints '2381 2390' open_ports_of_hub
-	once "a token has the advertised address" into token hub site add oslo
+	add_site oslo
 	once "the site joins" start_oslo <"$work/token"
 	once "the site has an object" oslo create configmap probe
 	soon "the site is labeled" fleet label site oslo type=shop
@@ -100,7 +108,7 @@ test_install() {
 test_twin() {
 	once "berlin allows Pod access" kubectl apply -f "$root/deploy/pod-access.yaml"
 	once "berlin runs Pods" kubectl -n default apply -f "$here/../web.yaml"
-	once "berlin is added" into token hub site add berlin
+	add_site berlin
 	once "berlin joins" on_node sh -c 'kedge join --replace - && systemctl restart kedge' <"$work/token"
 	soon "its twin starts by itself" into twin.conf in_server twin-berlin cat /var/lib/kedge/twins/berlin/admin.conf
 	once "the twin has a CA" into twin.crt in_server twin-berlin cat /var/lib/kedge/twins/berlin/ca.crt
