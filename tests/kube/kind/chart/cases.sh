@@ -117,7 +117,7 @@ test_twin() {
 	if [ "$mode" = volume ]; then
 		soon "a command runs in a Pod" prints 'hello from the edge' twin exec deployment/web -- cat /tmp/index.html
 	else
-		once "Pod access is refused" ends_with 1 'hub' twin logs deployment/web
+		once "Pod access is refused" ends_with 1 'cannot connect to the hub' twin logs deployment/web
 	fi
 }
 
@@ -252,6 +252,7 @@ rotation_is_done() { hub site rotate-ca --output json | holds '.rotating and ."s
 test_rotation() {
 	rm -rf "$work/hub-ca"
 	mkdir -p "$work/hub-ca/sync" && hub_ca >"$work/hub-ca/sync/ca.pem"
+	once "the directory gets a placeholder site" "$kedge" site add first --address localhost:2390 --data-dir "$work/hub-ca"
 	once "the hubs stop" with_chart upgrade "${WAIT[@]}" --set etcd.replicas=0
 	soon "no Pod is left" pods_hold 'length == 0'
 	once "a rotation begins" "$kedge" site rotate-ca --begin --data-dir "$work/hub-ca"
