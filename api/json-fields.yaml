@@ -75,6 +75,7 @@ outputs:
           While disconnected, the [step that failed](../how-to/manage-sites.md#find-out-why-a-site-cannot-connect):
           `dns`, `proxy`, `tcp`, `tls` or `admission`. Absent while sync is paused, and right after an established
           connection was lost.
+        hub-manages: The namespaces to which the site [limits its hub](../how-to/limit-the-hub.md), if it does
         known-addresses: The hub's addresses in the order in which the site tries them, if there are several
         proxy: The address of the HTTP proxy in use
         etcd-prefix: The key prefix under which the site found its Kubernetes objects
