@@ -179,17 +179,15 @@ bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question
 					" joined a hub. Run `kedge join -` first");
 	if (!e) {
 		enrol_self_identity(self, &identity);
+		address_book_load(data_dir, &identity, &book);
 		e = enrol_self_credentials(self, &pem) &&
 				    buffer_append(&request, BYTES_LITERAL(MARK)) &&
 				    buffer_append(&request, bytes_of(&pair, sizeof(pair))) &&
 				    buffer_append(&request, question) &&
 				    append_claim(data_dir, &request)
-			    ? ERR_TIMEOUT
+			    ? call_hub(&book, pem.ca, buffer_bytes(&request), answer, problem)
 			    : daemon_say(problem, "out of memory");
 	}
-	address_book_load(data_dir, &identity, &book);
-	if (e == ERR_TIMEOUT)
-		e = call_hub(&book, pem.ca, buffer_bytes(&request), answer, problem);
 	enrol_credentials_fini(&pem);
 	buffer_fini(&request);
 	enrol_self_close(self);
