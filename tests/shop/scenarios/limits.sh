@@ -44,11 +44,11 @@ shorter_list() {
 	verify "the second namespace gets data" kube first --namespace payments create configmap ledger
 	verify "it leaves the list, and another one is added" set_up_both --hub-manages shop,stock || return
 	await "k3s applies the new manifests" is_baseline first stock
-	verify "k3s restarts, and applies all manifests again" on first systemctl restart k3s
 	await "the hub shows the new list" manages shop,stock
 	await "somebody removes a label at the site" kube second label namespace stock $LEVEL-
 	verify "doctor names that namespace" shows 'namespace stock, which allows' on second kedge doctor
-	verify "the label is restored" kube second label --overwrite namespace stock $LEVEL=baseline
+	verify "k3s restarts, and applies all manifests again" on first systemctl restart k3s
+	await "that restores the label" is_baseline first stock
 }
 
 allow_upgrades() {
