@@ -210,7 +210,7 @@ static struct merge_job *new_job(struct engine_peer *peer, struct inbound *inbou
 
 	if (!job)
 		return NULL;
-	job->entries = window->entries + begin;
+	job->entries = begin ? window->entries + begin : window->entries; /* which may be NULL */
 	job->entry_count = job->merged = end - begin;
 	job->is_part = window->overtakes || end < window->entry_count;
 	job->merge.claims = window->claims;
