@@ -110,8 +110,18 @@ report_missing() {
 	exit 1
 } >&2
 
+# Debian enables and starts these servers when it installs them, but the tests start their own instances. This prints
+# those that are about to be installed, unless the machine already uses a service of the same name.
+unwanted_services() {
+	local name
+	for name in haproxy keepalived; do
+		[[ " ${packages[*]} " == *" $name "* ]] || continue
+		systemctl is-enabled "$name" &>/dev/null || systemctl is-active "$name" &>/dev/null || echo "$name"
+	done
+}
+
 install_missing() {
-	local name as_root=(env DEBIAN_FRONTEND=noninteractive)
+	local name services status=0 as_root=(env DEBIAN_FRONTEND=noninteractive)
 	if [ "$(id -u)" != 0 ]; then
 		sudo -n true 2>/dev/null || report_missing
 		# sudo clears the environment, including apt's proxy settings.
@@ -122,7 +132,14 @@ install_missing() {
 	fi
 	echo "installing Debian packages, which may take minutes: ${packages[*]}"
 	"${as_root[@]}" apt-get update -q >/dev/null
-	"${as_root[@]}" apt-get install -y -q --no-install-recommends "${packages[@]}" >/dev/null
+	services=$(unwanted_services)
+	"${as_root[@]}" apt-get install -y -q --no-install-recommends "${packages[@]}" >/dev/null || status=$?
+	for name in $services; do
+		[ -e "/etc/init.d/$name" ] || continue
+		"${as_root[@]}" systemctl --quiet disable "$name" && "${as_root[@]}" service "$name" stop >/dev/null ||
+			echo "cannot disable the service $name, which kedge does not need" >&2
+	done
+	return $status
 }
 
 case ${1:-test} in

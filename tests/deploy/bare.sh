@@ -143,6 +143,8 @@ if wanted test; then
 	guest REQUIRE_ALL=1 ${BARE_PARTS:+"TEST_PARTS=$BARE_PARTS"} make test 2>&1 | tee "$work/test.log"
 	ok "make test installs, builds and passes, nothing skipped" [ "${PIPESTATUS[0]}" = 0 ]
 	ok "with more than no test" grep -qE '^[1-9][0-9]* passed, 0 failed$' "$work/test.log"
+	ok "no service is left enabled" prints_nothing find "$root/etc/systemd/system/multi-user.target.wants" \
+		-name '*.service' -not -name 'e2scrub*'
 fi
 
 # --- make deb: last, because the installed package would change what the tests find ---------------------
