@@ -2,23 +2,20 @@
 # SPDX-License-Identifier: Apache-2.0
 # release.sh : everything that must pass before a release, one suite at a time, and a table of the results.
 # A skipped test counts as failed. TEST_PARTS="NAME..." runs only these suites; the table lists the others as not run.
+# An interrupted run continues where it stopped (lib/suites.sh).
 set -u
 cd "$(dirname "$0")/.." || exit 1
-. tests/lib/parts.sh
-export REQUIRE_ALL=1
-logs=build/release-logs
-mkdir -p $logs
-
-# suite NAME COMMAND... : a suite does not inherit the variables that would select among its own tests.
-suite() { part "$1" env -u TEST_PARTS -u EXCEPT_PARTS -u SHORT -u ONLY -u MAKEFLAGS -u MAKELEVEL "${@:2}"; }
+. tests/lib/suites.sh
 
 suite ci .ci/run
 suite deploy make test-deploy
 suite libraries make test-libraries
-suite grpc_client tests/libraries/grpc_client.py build/kedge
+suite grpc_client bash -c 'make -j"$(nproc)" && exec tests/libraries/grpc_client.py build/kedge'
 suite migrate make test-migrate
 suite kind make test-kind
-suite shop make test-shop
+for scenario in $(basename --suffix .sh tests/shop/scenarios/*.sh | grep -vx wear); do
+	suite "shop_$scenario" make test-shop ONLY="$scenario"
+done
 suite partition make test-partition
 suite partition_etcd make test-partition HUB=etcd
 suite controllers make test-controllers
@@ -31,6 +28,9 @@ done
 suite address_sanitizer make test-san SAN=address,undefined
 suite thread_sanitizer make test-san SAN=thread
 suite kube_upstream make test-kube-upstream
-suite long make test-long EXCEPT_PARTS=shop
+long_parts=$(LIST_PARTS=1 TEST_PARTS='' EXCEPT_PARTS=shop tests/long.sh) || exit 1
+for name in $long_parts; do
+	suite "long_$name" env TEST_PARTS="$name" make test-long
+done
 
-parts_end parts_table
+parts_end suites_table

@@ -1,11 +1,22 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # run.sh : the tests of `make test`, TEST_JOBS parts at a time (default: about one for each core).
+# It runs the basic parts, or with ALL=1 every part.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . tests/lib/parts.sh
 part_seconds=900 # the longest takes about five minutes on two cores
 part_jobs=${TEST_JOBS:-$(nproc)}
+
+# The basic parts cover every area in about ten minutes on two cores. They do not build Kubernetes or kine.
+basic=(
+	style unit reference makefile commandline commands config doctor systemd_service backups upgrade
+	differential conformance histories permissions certificates crash disk_full io_errors bit_flips corruption
+	simulator fleet_simulator pair_failover pair_commands witness
+	site_and_hub site_approvals site_restore hub_restored fleet_gates pod_access site_pages
+)
+[ "${ALL:-}" = 1 ] || : "${TEST_PARTS:=${basic[*]}}"
+[ "${LIST_PARTS:-}" = 1 ] || part_count=$(LIST_PARTS=1 tests/run.sh | wc -l)
 
 # The longest parts start first, so that no core is idle at the end.
 part power_loss tests/faults/disk/power.sh
@@ -68,6 +79,7 @@ part setup tests/cli/setup_command.py
 part self_install tests/cli/self_install.py
 part k3s_upkeep tests/cli/k3s_upkeep.py
 part makefile tests/deploy/makefile.sh
+part runners tests/tidy/runners.sh
 part blocking_files tests/cli/hangs.py
 part launchers tests/cli/launchers.py
 part migrate tests/cli/migrate/run.sh
@@ -109,6 +121,7 @@ part machine_reports tests/sync/hub/machine_reports.py build/kedge shared_etcd c
 part site_owned tests/sync/hub/site_owned.sh
 part twin_launcher tests/fleet/twin/launcher.sh
 part fleet_gates env HUB=sqlite tests/fleet/gates.sh
+part hub_decisions tests/sync/hub/decisions.sh restart
 part hub_refusals tests/sync/hub/refusals.sh
 part pod_access tests/sync/access/run.py build/kedge
 part disclosure tests/sync/hub/disclosure.py build/kedge

@@ -5,7 +5,7 @@
 
 test: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all test-programs
-	@tests/fuzz/run.sh --build
+	@if LIST_PARTS=1 tests/run.sh | grep -x fuzz >/dev/null; then tests/fuzz/run.sh --build; fi
 	@tests/run.sh
 
 # The checks for the edit loop.  BASE names the commit from which files count as changed.

@@ -3,11 +3,12 @@
 #
 # parts.sh : runs tests part by part and adds up what they say.  Sourced by run.sh, long.sh and san.sh.
 # REQUIRE_ALL=1 makes a skipped part a failure (CI sets it).  TEST_PARTS="NAME..." runs only these, and
-# EXCEPT_PARTS="NAME..." leaves these out.
+# EXCEPT_PARTS="NAME..." leaves these out. A name may be a pattern, such as pair_*. LIST_PARTS=1 only prints the names.
 #
 # part_seconds, set before a part, is how long it may take; 0 = as long as it likes. A part that hangs then fails
 # with what it said last, instead of the whole run without a word: Go programs print what each goroutine waits for.
 # part_jobs is the number of parts that may run at the same time (default 1).
+# part_count, if set, is the number of selected parts, which the progress lines show.
 
 passed=0 failed=0 skipped=0
 known=()     # the names of all parts
@@ -30,17 +31,34 @@ broken_off() {
 }
 trap broken_off INT TERM
 
+# part_matches NAME "PATTERN..."
+part_matches() {
+	local pattern patterns
+	read -rd '' -a patterns <<<"$2"
+	for pattern in "${patterns[@]}"; do
+		# shellcheck disable=SC2053 # the right side is a pattern
+		[[ $1 != $pattern ]] || return 0
+	done
+	return 1
+}
+
+part_is_selected() { part_matches "$1" "${TEST_PARTS:-*}" && ! part_matches "$1" "${EXCEPT_PARTS:-}"; }
+
 # part NAME COMMAND... : starts a part in its own process group (set -m), so that the limit ends all its processes.
 # Returns when another part may start.
 part() {
 	local name=$1
 	shift
 	known+=("$name")
-	[[ -z ${TEST_PARTS:-} || " $TEST_PARTS " == *" $name "* ]] || return 0
-	[[ " ${EXCEPT_PARTS:-} " != *" $name "* ]] || return 0
+	part_is_selected "$name" || return 0
+	if [ "${LIST_PARTS:-}" = 1 ]; then
+		echo "$name"
+		return
+	fi
 	echo "== $name"
 	set -m
-	timeout --signal=QUIT --kill-after=30 "$part_seconds" "$@" >"$logs/$name.log" 2>&1 </dev/null &
+	# A part may have parts of its own, to which this selection does not apply.
+	TEST_PARTS='' EXCEPT_PARTS='' timeout --signal=QUIT --kill-after=30 "$part_seconds" "$@" >"$logs/$name.log" 2>&1 </dev/null &
 	running[$!]=$name started[$!]=$SECONDS limits[$!]=$part_seconds
 	set +m
 	parts_wait $((part_jobs - 1))
@@ -48,15 +66,19 @@ part() {
 
 # parts_wait [COUNT] : counts the parts that end, until at most COUNT (default 0) are running.
 parts_wait() {
-	local pid
+	local pid reported=$SECONDS
 	while [ ${#running[@]} -gt "${1:-0}" ]; do
 		for pid in "${!running[@]}"; do
-			[ ${#running[@]} -gt 1 ] && kill -0 "$pid" 2>/dev/null && continue
+			kill -0 "$pid" 2>/dev/null && continue
 			wait "$pid"
 			count_part "${running[$pid]}" $? $((SECONDS - started[$pid])) "${limits[$pid]}"
 			unset "running[$pid]"
 			continue 2
 		done
+		if [ -n "${part_count:-}" ] && [ $((SECONDS - reported)) -ge 30 ]; then
+			echo "   still running after $SECONDS s: ${running[*]}"
+			reported=$SECONDS
+		fi
 		sleep 0.2
 	done
 }
@@ -91,8 +113,8 @@ count_part() {
 		broken+=("$name")
 	fi
 	grep -i 'skip' "$logs/$name.log" | head -n 3
-	echo "   $name: $p passed, $f failed, $s skipped, $seconds s"
 	durations+=("$seconds $name")
+	echo "   $name: $p passed, $f failed, $s skipped, $seconds s${part_count:+ (${#durations[@]} of $part_count)}"
 	results[$name]="$result $p $f $s $seconds"
 	passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
 }
@@ -108,16 +130,20 @@ parts_table() {
 	{
 		echo "PART RESULT PASSED FAILED SKIPPED SECONDS"
 		for name in "${known[@]}"; do echo "$name ${results[$name]:-not-run - - - -}"; done
-	} | awk '{ printf "%-20s %-8s %8s %7s %8s %8s\n", $1, $2, $3, $4, $5, $6 }'
+	} | awk '{ printf "%-32s %-8s %8s %7s %8s %8s\n", $1, $2, $3, $4, $5, $6 }'
 }
 
 # parts_end [SUMMARY] : repeats what failed, runs SUMMARY (default: parts_slowest) and prints the closing line.
 parts_end() {
-	local name
+	local name pattern patterns
+	[ "${LIST_PARTS:-}" != 1 ] || return 0
 	parts_wait
-	for name in ${TEST_PARTS:-}; do
-		[[ " ${known[*]} " != *" $name "* ]] || continue
-		echo "there is no part named $name. The parts are: ${known[*]}"
+	read -rd '' -a patterns <<<"${TEST_PARTS:-}"
+	for pattern in "${patterns[@]}"; do
+		for name in "${known[@]}"; do
+			! part_matches "$name" "$pattern" || continue 2
+		done
+		echo "there is no part named $pattern. The parts are: ${known[*]}"
 		failed=$((failed + 1))
 	done
 	for name in "${broken[@]}"; do

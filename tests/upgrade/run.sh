@@ -9,7 +9,6 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 1
 OLD_KEDGE=$(tests/upgrade/build.sh "$@") || exit
 export OLD_KEDGE
 version=$("$OLD_KEDGE" version | sed -n 's/^kedge Version: //p')
-unset TEST_PARTS # it names the caller's parts
 part_seconds=800 part_jobs=2
 . tests/lib/parts.sh
 
