@@ -29,6 +29,7 @@ struct wal_walk {
 	int64_t pages_max;     /* the database cannot have more pages */
 	struct wal_sum before; /* the checksum of the previous frame, or of the header */
 	bool is_chained;       /* `before` is verified */
+	bool is_broken;	       /* some earlier frame, or the header, is not verified */
 	uint32_t file_pages;   /* according to the first page of the database file; 0: unknown */
 	bool has_header;
 	uint32_t synced; /* this many frames are proven to have been synced */
@@ -115,10 +116,18 @@ static bool is_plausible(const struct wal_walk *walk, const uint8_t *fields)
 	return page && MAX(page, after) <= walk->pages_max && (!after || page <= after);
 }
 
+/* The chain starts from the salts, so a frame that continues it needs none of its own.  That does
+ * not hold after a break.  A power cut can leave one frame with the new salts among obsolete
+ * frames, and if its page is unchanged, it continues their chain. */
+static bool may_be_current(const struct wal_walk *walk, const uint8_t *frame)
+{
+	return !walk->is_broken || differing_bits(frame + FRAME_SALT_OFFSET, walk->salt) <= 1;
+}
+
 /* Whether the successor or the WAL index shows that this is the frame's true checksum. */
 static bool is_confirmed(const struct wal_walk *walk, uint32_t index, struct wal_sum sum)
 {
-	return continues(walk, sum, walk->next) ||
+	return (may_be_current(walk, walk->next) && continues(walk, sum, walk->next)) ||
 	       (walk->index.frames == index + 1 && wal_sum_equal(walk->index.sum, sum));
 }
 
@@ -190,8 +199,7 @@ static struct wal_frame classify(const struct wal_walk *walk, uint32_t index, st
 	int wrong_bits = differing_bits(frame + FRAME_SALT_OFFSET, walk->salt);
 	struct wal_sum computed;
 
-	/* The chain starts from the salts, so a frame that continues it needs none of its own. */
-	if (wrong_bits && !walk->is_chained)
+	if (!may_be_current(walk, frame))
 		return (struct wal_frame){0};
 	computed = wal_sum_of_frame(walk->scan->layout, walk->before, frame);
 	if (frame_page(frame) && wal_sum_equal(computed, *sum))
@@ -226,6 +234,7 @@ static void classify_all(struct wal_walk *walk)
 		struct wal_sum sum;
 
 		load(walk, i);
+		walk->is_broken |= !walk->is_chained;
 		sum = stored_sum(walk->frame);
 		scan->frames[i] = classify(walk, i, &sum);
 		walk->before = sum;

@@ -75,18 +75,24 @@ static void write_frame(struct log *log, size_t number, uint32_t page, bool is_c
 	write_frame_of(log, number, page, is_commit ? (uint32_t)number : 0);
 }
 
-static int setup(void **state)
+static void write_header(struct log *log, uint32_t first_salt, uint32_t second_salt)
 {
-	struct log *log = calloc(1, sizeof(*log));
-	const uint32_t header[] = {0x377f0683, 3007000, DB_PAGE_BYTES, 7, 0x11111111, 0x22222222};
+	const uint32_t header[] = {0x377f0683, 3007000, DB_PAGE_BYTES, 7, first_salt, second_salt};
 	uint32_t sum[2] = {0};
-	int fd;
 
 	for (size_t i = 0; i < 6; i++)
 		put32(log->bytes + 4 * i, header[i]);
 	add(sum, log->bytes, 24);
 	put32(log->bytes + 24, sum[0]);
 	put32(log->bytes + 28, sum[1]);
+}
+
+static int setup(void **state)
+{
+	struct log *log = calloc(1, sizeof(*log));
+	int fd;
+
+	write_header(log, 0x11111111, 0x22222222);
 	snprintf(log->path, sizeof(log->path), "/tmp/kedge-wal-XXXXXX");
 	fd = mkstemp(log->path);
 	assert_true(fd >= 0);
@@ -198,6 +204,26 @@ static void test_a_commit_torn_over_remains_was_never_acknowledged(void **state)
 	}
 }
 
+/* The WAL restarts, and a transaction writes the same pages over obsolete frames.  Only one of its
+ * sectors reaches the disk.  That frame has the new salts, but fits between its old neighbors. */
+static void test_a_torn_commit_does_not_revive_obsolete_frames(void **state)
+{
+	static struct log complete;
+	struct log *log = *state;
+
+	for (size_t start = 512; start < (size_t)(FRAMES_MAX - 4) * FRAME_BYTES; start += 512) {
+		write_header(log, 0x11111111, 0x22222222);
+		write_header(&complete, 0x11111112, 0x3456789a);
+		for (uint32_t i = 1; i <= FRAMES_MAX; i++) {
+			write_frame(log, i, i, i > FRAMES_MAX - 3);
+			write_frame(&complete, i, i, i == FRAMES_MAX);
+		}
+		memcpy(log->bytes, complete.bytes, HEADER_BYTES);
+		memcpy(log->bytes + start, complete.bytes + start, 512);
+		assert_int_equal(check(log), ERR_OK);
+	}
+}
+
 /* The database is empty here: each of its pages is in the WAL, but for the one at 1 GiB. */
 static void test_a_commit_speaks_of_the_pages_there_are(void **state)
 {
@@ -240,6 +266,7 @@ int main(void)
 		TEST(test_the_last_commit_may_be_half_written),
 		TEST(test_a_torn_frame_header_is_not_taken_for_a_flipped_bit),
 		TEST(test_a_commit_torn_over_remains_was_never_acknowledged),
+		TEST(test_a_torn_commit_does_not_revive_obsolete_frames),
 		TEST(test_a_commit_speaks_of_the_pages_there_are),
 		TEST(test_a_log_that_ends_within_a_frame_is_told),
 	};
