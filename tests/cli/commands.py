@@ -274,7 +274,10 @@ def check_store():
     predicted = result(*rotate, "--dry-run")["would-delete"]
     ok("a dry run deletes no snapshot", tree("kept") == before)
     ok("and predicts the real run", predicted == result(*rotate)["deleted"] == ["kedge-20200101T000000Z.db"])
-    result("snapshot", "restore", "s.db", "--data-dir", "copy", "--dry-run")
+    for policy in ("resync", "rollback"):
+        trial = ["snapshot", "restore", "s.db", "--data-dir", "copy", "--dry-run", "--policy", policy]
+        for said in (kedge(*trial).stdout, " ".join(result(*trial)["notes"])):
+            ok("only a rollback warns of unrelated writes", ("unrelated" in said) == (policy == "rollback"), said)
     ok("a dry run restores nothing", not os.path.exists("copy"))
     ok("and fails as the real run would",
        kedge("snapshot", "restore", "s.db", "--data-dir", "kept", "--dry-run").returncode == 1)

@@ -252,14 +252,19 @@ static enum err try_restore(const char *path, const char *data_dir, const struct
 	if (e)
 		return e;
 	new_data_fini(&data);
-	snprintf(problem, STORE_PROBLEM_BYTES, "The snapshot has %s at revision %lld.%s",
-		 COUNTED(found.total_keys, "key"), (long long)found.revision,
-		 how->rolls_back ? " Later writes would be undone on the peers too." : "");
+	snprintf(problem, STORE_PROBLEM_BYTES, "The snapshot has %s at revision %lld.",
+		 COUNTED(found.total_keys, "key"), (long long)found.revision);
 	return ERR_OK;
 }
 
-static int print_restored(const struct invocation *call, const char *name, const char *note)
+static int print_restored(const struct invocation *call, const char *name, const char *note,
+			  bool rolls_back)
 {
+	static const char erases[] =
+		"A rollback erases the writes made after the snapshot, on the peers too, including "
+		"those that are unrelated to the mistake. A rollback of a hub does so at every "
+		"site in the snapshot. To get single objects back instead, see "
+		"the manual's how-to/recover-a-deleted-object.md.";
 	static const char restart[] =
 		"At a site, restart kube-controller-manager or stop k3s before you start "
 		"kedge. Otherwise it can delete the objects that come back from the hub. "
@@ -277,9 +282,13 @@ static int print_restored(const struct invocation *call, const char *name, const
 		if (note[0])
 			out_bytes(&out, NULL, bytes_of_string(note));
 		out_bytes(&out, NULL, bytes_of_string(restart));
+		if (rolls_back)
+			out_bytes(&out, NULL, bytes_of_string(erases));
 		out_end(&out);
 		return verb_print(call, &out);
 	}
+	if (rolls_back)
+		plain_line(stdout, "WARNING: %s", erases);
 	if (is_dry_run) {
 		plain_line(stdout, "Dry run: %s can be restored into %s. %s Nothing was changed.",
 			   name, data_dir, note);
@@ -319,7 +328,8 @@ int snapshot_restore_run(const struct invocation *call)
 	activity_stop();
 	input_file_reword(&input, problem);
 	input_file_close(&input);
-	return e ? fail(e, problem, "restore") : print_restored(call, input.name, problem);
+	return e ? fail(e, problem, "restore")
+		 : print_restored(call, input.name, problem, how.rolls_back);
 }
 
 /* --- status ----------------------------------------------------------------------------------- */
