@@ -6,6 +6,7 @@ A journey, journeys/NAME.steps, lists pages in the order in which a reader follo
 machines that are copies of this one (machine.py), each with its own systemd, and a network between them. steps.py
 describes the format. For a command inside a sentence, only the command's words and flags are checked.
 --long: also run what takes minutes, and install the package instead of its files. --show: print each command's output.
+The journeys long/NAME need Kubernetes throughout, and run only with --long or if you name them.
 """
 import os
 import re
@@ -201,12 +202,14 @@ def forgotten() -> list[str]:
     for directory in ("tutorials", "how-to", "reference", "concepts"):
         pages |= {str(page) for page in Path("docs", directory).glob("*.md")}
     pages -= RUN_ELSEWHERE
-    return sorted(pages - {page for journey in JOURNEYS.glob("*.steps") for page in read_pages(journey)})
+    return sorted(pages - {page for journey in JOURNEYS.rglob("*.steps") for page in read_pages(journey)})
 
 
-def find_programs(is_long: bool) -> bool:
+def find_programs(is_long: bool, journeys: list[Path]) -> bool:
     """Those of etcd, kine, Kubernetes and Helm that are built for all tests."""
     slow_builds = ["kube/build", "bench/build", "fleet/clients/build"] if is_long else []
+    if not is_long and any(journey.parent != JOURNEYS for journey in journeys):
+        slow_builds = ["kube/build"]
     for name in ["kube/build-etcd", "kube/build-etcdutl", *slow_builds]:
         built = subprocess.run([f"tests/{name}.sh"], stdout=subprocess.PIPE, text=True, check=False)
         if built.returncode:
@@ -242,7 +245,8 @@ def main() -> int:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # and so through `finally`
     is_long = "--long" in words
     named = [JOURNEYS / f"{word}.steps" for word in words if not word.startswith("--")]
-    if not find_programs(is_long):
+    journeys = named or sorted(JOURNEYS.glob("**/*.steps" if is_long else "*.steps"))
+    if not find_programs(is_long, journeys):
         return SKIPPED
     if is_long:  # the machines have no network to install it from
         subprocess.run(["deploy/deps.sh", "dist"], check=True)
@@ -250,7 +254,7 @@ def main() -> int:
     for page in [] if named else forgotten():
         failed += 1
         print(f"FAILED: no journey in {JOURNEYS} has {page}")
-    for journey in named or sorted(JOURNEYS.glob("*.steps")):
+    for journey in journeys:
         walk = travel(journey, is_long, "--show" in words)
         if not walk:
             return SKIPPED
