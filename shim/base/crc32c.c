@@ -59,7 +59,7 @@ uint32_t crc32c_portable(uint32_t previous, struct bytes bytes)
 
 #if defined(__x86_64__)
 #define WITH_CRC __attribute__((target("sse4.2")))
-#define STEP_WORD(crc, word) ((uint32_t)__builtin_ia32_crc32di(crc, word))
+#define STEP_WORD(crc, word) __builtin_ia32_crc32di(crc, word)
 #define STEP_BYTE(crc, byte) __builtin_ia32_crc32qi(crc, byte)
 
 static bool has_instruction(void)
@@ -71,7 +71,7 @@ static bool has_instruction(void)
 #include <sys/auxv.h>
 
 #define WITH_CRC __attribute__((target("+crc")))
-#define STEP_WORD(crc, word) __builtin_aarch64_crc32cx(crc, word)
+#define STEP_WORD(crc, word) __builtin_aarch64_crc32cx((uint32_t)(crc), word)
 #define STEP_BYTE(crc, byte) __builtin_aarch64_crc32cb(crc, byte)
 
 static bool has_instruction(void)
@@ -116,14 +116,14 @@ static inline uint64_t load_word(const uint8_t *data)
 
 WITH_CRC static uint32_t block_crc(uint32_t crc, const uint8_t *data)
 {
-	uint32_t second = 0, third = 0;
+	uint64_t first = crc, second = 0, third = 0; /* narrowing each step costs a cycle on x86 */
 
 	for (size_t i = 0; i < LANE_BYTES; i += sizeof(uint64_t)) {
-		crc = STEP_WORD(crc, load_word(data + i));
+		first = STEP_WORD(first, load_word(data + i));
 		second = STEP_WORD(second, load_word(data + LANE_BYTES + i));
 		third = STEP_WORD(third, load_word(data + 2 * LANE_BYTES + i));
 	}
-	return shift_lane(shift_lane(crc) ^ second) ^ third;
+	return shift_lane(shift_lane((uint32_t)first) ^ (uint32_t)second) ^ (uint32_t)third;
 }
 
 WITH_CRC static uint32_t crc32c_instruction(uint32_t previous, struct bytes bytes)
@@ -137,7 +137,7 @@ WITH_CRC static uint32_t crc32c_instruction(uint32_t previous, struct bytes byte
 	for (; left >= BLOCK_BYTES; data += BLOCK_BYTES, left -= BLOCK_BYTES)
 		crc = block_crc(crc, data);
 	for (; left >= sizeof(uint64_t); data += sizeof(uint64_t), left -= sizeof(uint64_t))
-		crc = STEP_WORD(crc, load_word(data));
+		crc = (uint32_t)STEP_WORD(crc, load_word(data));
 	for (; left; data++, left--)
 		crc = STEP_BYTE(crc, *data);
 	return ~crc;

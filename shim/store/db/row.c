@@ -9,6 +9,8 @@
 #include <limits.h>
 #include <stdatomic.h>
 
+#define PIECE_BYTES (64 * KIB) /* of a value, in one read */
+
 /* The columns of the scans in sql.h. */
 enum {
 	COLUMN_REV,
@@ -190,6 +192,33 @@ enum err conn_value_read(struct conn *conn, int64_t row, size_t value_bytes, uin
 	return e;
 }
 
+/* Only the last piece passes through the scratch buffer, because the checksum follows it. */
+static int blob_copy(struct conn *conn, sqlite3_blob *blob, size_t bytes, uint8_t *room,
+		     uint32_t *ret_crc)
+{
+	size_t done = 0;
+	int code;
+
+	for (; bytes - done > PIECE_BYTES; done += PIECE_BYTES) {
+		code = sqlite3_blob_read(blob, room + done, PIECE_BYTES, (int)done);
+		if (code != SQLITE_OK)
+			return code;
+		/* The next pages then reuse memory that is still in the processor's cache. */
+		if (conn->keeps_values) /* the writer needs its pages */
+			sqlite3_db_release_memory(conn->db);
+	}
+	bytes -= done;
+	if (!conn_scratch_reserve(conn, bytes + ROW_VALUE_CRC_BYTES))
+		return SQLITE_NOMEM;
+	code = sqlite3_blob_read(blob, conn->scratch, (int)bytes + ROW_VALUE_CRC_BYTES, (int)done);
+	if (code != SQLITE_OK)
+		return code;
+	if (bytes)
+		memcpy(room + done, conn->scratch, bytes);
+	*ret_crc = load_crc(conn->scratch + bytes);
+	return SQLITE_OK;
+}
+
 /* Moves *blob (opened here at the first call) to the row and reads it: twice as fast as a
  * statement, but opening costs as much as several rows. */
 static enum err blob_read(struct conn *conn, sqlite3_blob **blob, const struct value_wish *wish,
@@ -197,6 +226,7 @@ static enum err blob_read(struct conn *conn, sqlite3_blob **blob, const struct v
 {
 	size_t stored_bytes = wish->value_bytes + ROW_VALUE_CRC_BYTES;
 	enum err e = conn_rows_flush(conn);
+	uint32_t crc = 0;
 	int code;
 
 	assert(conn_in_transaction(conn)); /* so the connection is not suspended */
@@ -209,17 +239,12 @@ static enum err blob_read(struct conn *conn, sqlite3_blob **blob, const struct v
 	if (code != SQLITE_OK)
 		return conn_error(conn, code, "reading a value");
 	if (stored_bytes > INT_MAX || sqlite3_blob_bytes(*blob) != (int)stored_bytes)
-		return damaged(wish->row);
-	if (!conn_scratch_reserve(conn, stored_bytes))
-		return fault(ERR_NOMEM, "a value of %zu bytes", wish->value_bytes);
-	code = sqlite3_blob_read(*blob, conn->scratch, (int)stored_bytes, 0);
+		return damaged_value(conn, wish->row);
+	code = blob_copy(conn, *blob, wish->value_bytes, room, &crc);
 	if (code != SQLITE_OK)
 		return conn_error(conn, code, "reading a value");
-	if (load_crc(conn->scratch + wish->value_bytes) !=
-	    row_value_crc(wish->row, bytes_of(conn->scratch, wish->value_bytes)))
+	if (crc != row_value_crc(wish->row, bytes_of(room, wish->value_bytes)))
 		return damaged_value(conn, wish->row);
-	if (wish->value_bytes)
-		memcpy(room, conn->scratch, wish->value_bytes);
 	return ERR_OK;
 }
 
@@ -258,6 +283,8 @@ static enum err reading_reach(struct reading *reading, int64_t row)
 }
 
 #define FEW_VALUES 3 /* up to here statements are cheaper than opening a blob handle */
+/* A statement copies the value twice.  From this size, that costs more than a blob handle. */
+#define LARGE_VALUE_BYTES (128 * KIB)
 
 enum err conn_values_read(struct conn *conn, const struct value_wish *wishes, size_t count,
 			  uint8_t *room)
@@ -266,11 +293,13 @@ enum err conn_values_read(struct conn *conn, const struct value_wish *wishes, si
 	enum err e = ERR_OK, end;
 
 	for (size_t i = 0; i < count && !e; room += wishes[i++].value_bytes) {
+		bool as_blob = count > FEW_VALUES || wishes[i].value_bytes >= LARGE_VALUE_BYTES;
+
 		if (cached(conn, wishes[i].row, wishes[i].value_bytes, room))
 			continue;
-		if (count > 1)
+		if (count > 1 || as_blob)
 			e = reading_reach(&reading, wishes[i].row);
-		if (!e && count <= FEW_VALUES)
+		if (!e && !as_blob)
 			e = stored_value(conn, wishes[i].row, wishes[i].value_bytes, room);
 		else if (!e)
 			e = blob_read(conn, &reading.blob, &wishes[i], room);

@@ -20,6 +20,9 @@
 #define UNASKED_MAX 4096     /* so many rows a follower keeps that nobody asks for */
 #define MIX 0x9e3779b97f4a7c15ULL /* 2^64 / golden ratio: spreads neighbouring rows */
 
+#define LARGE_BYTES (128 * KIB)
+#define LARGE_ADMITTED_ONE_IN 16
+
 struct entry {
 	struct list node;    /* part->entries or part->replaced, oldest first */
 	struct entry *next;  /* in its bucket, ... */
@@ -44,6 +47,7 @@ struct part {
 	size_t replaced_count;
 	uint64_t hits;
 	uint64_t misses;
+	unsigned large_offers; /* large values that were read while there was no room */
 };
 
 struct value_cache {
@@ -277,12 +281,21 @@ static void put(struct value_cache *cache, struct part *part, int64_t row, struc
 		memcpy(entry->bytes + value.size, meta->data, meta_bytes);
 }
 
+/* A large value is expensive to copy and evicts hundreds of others, so a full part admits only some
+ * of those that were read.  A value that clients keep reading still gets in. */
+static bool admits(const struct value_cache *cache, struct part *part, size_t bytes)
+{
+	return bytes < LARGE_BYTES || part->bytes + cost(bytes) <= cache->part_bytes_max ||
+	       ++part->large_offers % LARGE_ADMITTED_ONE_IN == 0;
+}
+
 void value_cache_put(struct value_cache *cache, int64_t row, struct bytes value)
 {
 	struct part *part = part_of(cache, row);
 
 	pthread_mutex_lock(&part->lock);
-	put(cache, part, row, value, NULL);
+	if (admits(cache, part, value.size))
+		put(cache, part, row, value, NULL);
 	pthread_mutex_unlock(&part->lock);
 }
 

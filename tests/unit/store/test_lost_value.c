@@ -249,6 +249,44 @@ static void test_a_bad_page_during_an_expiry_commits_nothing(void **state)
 	assert_int_equal(rig_grant(&rig, 1, 10), ERR_LEASE_EXISTS);
 }
 
+/* The page gets a valid checksum, so only the value's checksum can reveal the change. */
+static void change_byte(int64_t revision, size_t offset)
+{
+	char problem[STORE_PROBLEM_BYTES];
+	struct conn conn = {0};
+	sqlite3_blob *blob;
+
+	rig_down(&rig);
+	assert_int_equal(conn_open(&conn, db_path, CONN_WRITE, true), ERR_OK);
+	assert_int_equal(sqlite3_blob_open(conn.db, "main", "log", "value",
+					   revision << REV_SUB_BITS, 1, &blob),
+			 SQLITE_OK);
+	assert_int_equal(sqlite3_blob_write(blob, "\xff", 1, (int)offset), SQLITE_OK);
+	assert_int_equal(sqlite3_blob_close(blob), SQLITE_OK);
+	conn_close(&conn);
+	assert_int_equal(rig_up(&rig, problem), ERR_OK);
+}
+
+static void test_every_piece_of_a_large_value_is_read_and_verified(void **state)
+{
+	static uint8_t data[192 * KIB + 1];
+	const struct range_op get = {.key = BYTES_LITERAL("large")};
+	struct range_result result;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(data); i++)
+		data[i] = (uint8_t)(i % 251);
+	for (size_t piece = 0; piece < 3; piece++) {
+		struct bytes value = bytes_of(data, sizeof(data) - piece);
+
+		assert_int_equal(put((struct put_op){.key = get.key, .value = value}), ERR_OK);
+		rig_reopen(&rig);
+		assert_true(bytes_equal(rig_get(&rig, "large", 0)->value, value));
+		change_byte(store_head(rig.store), piece * 64 * KIB);
+		assert_int_equal(store_range(rig.reader, &get, &rig.arena, &result), ERR_DAMAGED);
+	}
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -260,6 +298,7 @@ int main(void)
 		TEST(test_an_expiry_deletes_all_other_keys_and_retries_rarely),
 		TEST(test_a_heartbeat_over_the_value_is_committed),
 		TEST(test_a_bad_page_during_an_expiry_commits_nothing),
+		TEST(test_every_piece_of_a_large_value_is_read_and_verified),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -332,6 +332,25 @@ static void test_threads_share_it(void **state)
 	value_cache_free(cache);
 }
 
+static void test_large_reads_rarely_evict_but_a_popular_value_gets_in(void **state)
+{
+	static uint8_t large[256 * KIB];
+	struct value_cache *cache = new_cache(16 * sizeof(large)); /* one fits into each part */
+	int admitted = 0;
+
+	(void)state;
+	for (int64_t row = 1; row <= 200; row++) {
+		value_cache_put(cache, row, bytes_of(large, sizeof(large)));
+		admitted += value_cache_get(cache, row, sizeof(large), large);
+		assert_true(admitted > 0);
+	}
+	assert_in_range(admitted, 8, 8 + 200 / 16);
+	for (int i = 0; i < 16; i++)
+		value_cache_put(cache, 201, bytes_of(large, sizeof(large)));
+	assert_true(value_cache_get(cache, 201, sizeof(large), large));
+	value_cache_free(cache);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -347,6 +366,7 @@ int main(void)
 		cmocka_unit_test(test_the_values_of_a_large_deletion_outlive_the_next_writes),
 		cmocka_unit_test(test_a_follower_keeps_what_is_written_while_somebody_asks),
 		cmocka_unit_test(test_a_value_larger_than_a_part_is_not_kept),
+		cmocka_unit_test(test_large_reads_rarely_evict_but_a_popular_value_gets_in),
 		cmocka_unit_test(test_threads_share_it),
 	};
 
