@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/write/batch_size.h"
 
-#include <stdbool.h>
 #include <sys/param.h>
 
 void batch_size_note(struct batch_size *sizing, size_t ops, int64_t commit_ns)
@@ -22,11 +21,16 @@ static bool is_quick(const struct batch_size_span *span)
 	return span->groups && span->commit_ns_min <= BATCH_SIZE_COMMIT_NS_MAX;
 }
 
+bool batch_size_has_fast_disk(const struct batch_size *sizing)
+{
+	return is_quick(&sizing->now) || is_quick(&sizing->before);
+}
+
 size_t batch_size_share(const struct batch_size *sizing)
 {
 	size_t ops = MAX(sizing->now.ops_max, sizing->before.ops_max);
 
-	if (ops < BATCH_SIZE_OPS_MIN || (!is_quick(&sizing->now) && !is_quick(&sizing->before)))
+	if (ops < BATCH_SIZE_OPS_MIN || !batch_size_has_fast_disk(sizing))
 		return 0;
 	return (ops + 1) / 2;
 }

@@ -14,6 +14,7 @@
 #ifndef SHIM_STORE_WRITE_BATCH_SIZE_H
 #define SHIM_STORE_WRITE_BATCH_SIZE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -35,6 +36,7 @@ struct batch_size {
 
 /* Records a commit.  ops: the number of ops in the group plus those that are waiting. */
 void batch_size_note(struct batch_size *sizing, size_t ops, int64_t commit_ns);
+bool batch_size_has_fast_disk(const struct batch_size *sizing);
 /* Returns the most ops that the next group should have, or 0 for no limit. */
 size_t batch_size_share(const struct batch_size *sizing);
 

@@ -150,8 +150,11 @@ static enum err timed_commit(struct writer *writer)
 
 	if (e)
 		return e;
-	if (writer->batch.change_count) /* else it may not have synced */
+	if (writer->batch.change_count) { /* else it may not have synced */
 		batch_size_note(&writer->sizing, atomic_load(&counters->pending_ops), took_ns);
+		sweeper_note_commit(&writer->sweeper, writer->batch.change_count,
+				    writer->started && batch_size_has_fast_disk(&writer->sizing));
+	}
 	count_up(&counters->commits, 1);
 	count_up(&counters->commit_ns, (uint64_t)took_ns);
 	count_up(&counters->slow_commits, took_ns > SLOW_COMMIT_NS);

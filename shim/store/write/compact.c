@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #define SWEEP_SLICE_KEYS 4000 /* looked at under one exclusive lock of the index: about 0.5 ms */
+#define SMALL_COMMIT_ROWS (SWEEP_SHORT_SLICE_ROWS / 8)
+#define SHORT_SLICES_NS (10 * NS_PER_MS) /* after a small commit */
 
 void sweeper_init(struct sweeper *sweeper, struct store *store, struct conn *conn, int64_t swept)
 {
@@ -81,6 +83,19 @@ static int by_number(const void *left, const void *right)
 
 /* --- deleting: rows leave the log ------------------------------------------------------------ */
 
+void sweeper_note_commit(struct sweeper *sweeper, size_t rows, bool may_shorten)
+{
+	int64_t until_ns = clock_now_ns(sweeper->store->config.clock) + SHORT_SLICES_NS;
+
+	sweeper->short_until_ns = may_shorten && rows <= SMALL_COMMIT_ROWS ? until_ns : 0;
+}
+
+bool sweeper_has_short_slices(const struct sweeper *sweeper)
+{
+	return sweeper->short_until_ns &&
+	       clock_now_ns(sweeper->store->config.clock) < sweeper->short_until_ns;
+}
+
 /* One slice in the transaction; with the first of a pass the note how far rows may be gone, with
  * the last the note that they are. */
 static enum err delete_rows(struct sweeper *sweeper, size_t upto)
@@ -107,7 +122,8 @@ static enum err delete_slice(struct sweeper *sweeper)
 {
 	struct conn *conn = sweeper->conn;
 	size_t left = sweeper->row_count - sweeper->rows_deleted;
-	size_t upto = sweeper->rows_deleted + (left < SWEEP_SLICE_ROWS ? left : SWEEP_SLICE_ROWS);
+	size_t rows = sweeper_has_short_slices(sweeper) ? SWEEP_SHORT_SLICE_ROWS : SWEEP_SLICE_ROWS;
+	size_t upto = sweeper->rows_deleted + (left < rows ? left : rows);
 	enum err e;
 
 	if (!sweeper->rows_sorted && sweeper->row_count)

@@ -22,6 +22,8 @@
 
 /* Rows gathered before they are deleted: 1 MiB of numbers, sorted in about 10 ms. */
 #define SWEEP_GATHER_ROWS_MAX (128 * 1024)
+/* A slice of this size takes about as long as a sync of a fast disk. */
+#define SWEEP_SHORT_SLICE_ROWS 125
 
 struct sweeper {
 	struct store *store;
@@ -36,6 +38,7 @@ struct sweeper {
 	size_t row_capacity;
 	bool rows_sorted; /* deleting has begun */
 	size_t rows_deleted;
+	int64_t short_until_ns; /* see sweeper_note_commit() */
 };
 
 void sweeper_init(struct sweeper *sweeper, struct store *store, struct conn *conn, int64_t swept);
@@ -45,6 +48,11 @@ void sweeper_fini(struct sweeper *sweeper);
 bool sweeper_pending(const struct sweeper *sweeper);
 /* All that pins leave free is gone. */
 bool sweeper_settled(const struct sweeper *sweeper);
+/* Clients wait for the slice that is under way, so slices are short while small commits keep coming.
+ * Each slice costs a sync, so they stay long on a slow disk, in an idle store, and where short ones
+ * could fall behind the writes. */
+void sweeper_note_commit(struct sweeper *sweeper, size_t rows, bool may_shorten);
+bool sweeper_has_short_slices(const struct sweeper *sweeper);
 /* One slice.  ret_worked is false when pins hold back everything.  NO_SPACE: later again. */
 enum err sweeper_step(struct sweeper *sweeper, bool *ret_worked);
 

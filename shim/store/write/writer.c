@@ -126,6 +126,8 @@ static int64_t sweep_pause_ns(const struct writer *writer, enum err e, bool work
 		return SWEEP_FULL_PAUSE_NS;
 	if (!worked)
 		return SWEEP_HELD_PAUSE_NS;
+	if (sweeper_has_short_slices(&writer->sweeper))
+		return 0;
 	return writer->waiting ? SWEEP_BUSY_PAUSE_NS : 0;
 }
 

@@ -172,6 +172,40 @@ static void test_the_writer_counts_who_waits(void **state)
 	free(scene);
 }
 
+static size_t next_slice(struct sweeper *sweeper)
+{
+	size_t before = sweeper->rows_deleted;
+	bool worked = true;
+
+	while (worked && sweeper->rows_deleted == before)
+		assert_int_equal(sweeper_step(sweeper, &worked), ERR_OK);
+	return sweeper->rows_deleted - before;
+}
+
+static void test_a_sweep_takes_short_slices_only_between_small_commits(void **state)
+{
+	struct scene *scene = scene_new(0);
+	struct store *store = scene->rig.store;
+	struct sweeper *sweeper = &store->writer->sweeper;
+
+	(void)state;
+	while (store_head(store) < 4 * SWEEP_SLICE_ROWS) {
+		assert_int_equal(submit_all(NULL, scene), ERR_OK);
+		assert_int_equal(store_turn(store), ERR_OK);
+	}
+	pins_compact(&store->pins, store_head(store));
+	sweeper_note_commit(sweeper, 1, true);
+	assert_int_equal(next_slice(sweeper), SWEEP_SHORT_SLICE_ROWS);
+	scene->rig.now_ns += NS_PER_SECOND;
+	assert_int_equal(next_slice(sweeper), SWEEP_SLICE_ROWS);
+	sweeper_note_commit(sweeper, SWEEP_SHORT_SLICE_ROWS, true);
+	assert_int_equal(next_slice(sweeper), SWEEP_SLICE_ROWS);
+	sweeper_note_commit(sweeper, 1, false);
+	assert_int_equal(next_slice(sweeper), SWEEP_SLICE_ROWS);
+	rig_close(&scene->rig);
+	free(scene);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -182,6 +216,7 @@ int main(void)
 		cmocka_unit_test(test_a_small_group_takes_what_comes_while_it_runs),
 		cmocka_unit_test(test_who_delays_commits_gets_all_in_one),
 		cmocka_unit_test(test_the_writer_counts_who_waits),
+		cmocka_unit_test(test_a_sweep_takes_short_slices_only_between_small_commits),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
