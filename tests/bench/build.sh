@@ -29,6 +29,7 @@ build_kine() {
 etcd_bin=$("$here/../kube/build-etcd.sh" | tail -n 1) || exit $?
 [ -n "$etcd_bin" ] || exit "$SKIPPED"
 echo "ETCD=$etcd_bin/etcd"
+[ "${1:-}" != --without-kine ] || exit 0
 kine_bin=$(cache_root)/kine-$kine_version
 if (build_kine "$kine_bin"); then
 	echo "KINE=$kine_bin/kine"

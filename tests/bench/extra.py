@@ -39,10 +39,12 @@ def run_round(bench, round_number):
     if bench.wants("start_1000000"):
         run_start(bench, round_number, 1000000)
     if bench.wants("sync", True):
-        run_synced(bench, round_number)
+        for version in bench.versions():
+            run_synced(version, round_number)
     if bench.wants("pair", True):
         with card.disks_of_machines(bench, 3) as disks:
-            run_pair(bench, disks, round_number)
+            for version in bench.versions():
+                run_pair(version, disks, round_number)
     if bench.wants("steady"):
         steady(bench, round_number)
 
@@ -160,7 +162,8 @@ def run_pair(bench, disks, round_number):
 
 def steady(bench, round_number):
     """The same load for minutes, with a compaction each minute, or four in a shorter run: nothing may drift."""
-    compact_s = min(STEADY_COMPACT_S, bench.minutes * 60 // 4)
+    seconds = round(bench.minutes * 60)
+    compact_s = min(STEADY_COMPACT_S, seconds // 4)
     for kind in bench.kinds(round_number, with_echo=False):
         if kind == "kine" and round_number > 1:
             continue  # No floor depends on kine.
@@ -178,7 +181,7 @@ def steady(bench, round_number):
             bench.fill(server.start())
             bench.wait_for_gate()
             figures = bench.load(server, "update", on_line=note, conns=10, streams=10,
-                                 rate=STEADY_RATE, seconds=bench.minutes * 60,
+                                 rate=STEADY_RATE, seconds=seconds,
                                  interval=STEADY_INTERVAL_S, compact=compact_s)
             bench.record("steady_whole", kind, round_number, figures)
             bench.say(f"round {round_number} steady {kind}: p99.9 {figures.get('p999_us', 0):.0f} us")

@@ -73,6 +73,10 @@ class Table:
         self.lines = []
         self.missed = []
         self.doubtful = []
+        self.passed = 0
+        self.shown = set()
+        has_baseline = any(line["server"] == "baseline" for line in results.lines)
+        self.servers = ["kedge", *(["baseline"] if has_baseline else []), "etcd", "kine", "echo"]
 
     def confirm(self, row: str, metric: str, limit: float, is_maximum: bool) -> str:
         """Judges a median that misses its floor. A regression shows in every round, and a disturbance does not."""
@@ -94,17 +98,21 @@ class Table:
         said = verdict(value, floor, target, is_share)
         if said == "MISSED":
             said = self.confirm(row, metric, floor * (other if against_etcd else 1), is_share)
-        if said in ("noisy", "not judged"):
-            self.doubtful.append(f"{title} ({said})")
+        if floor and value is None:
+            said = "not judged"
         if results.problem(row, "kedge"):
             said = "FAILED"
+        if said in ("noisy", "not judged"):
+            self.doubtful.append(f"{title} ({said})")
+        self.passed += said in ("target", "floor")
+        self.shown.add((row, "kedge"))
         if said in ("MISSED", "FAILED"):
             self.missed.append(title)
         bar = f"{floor:g} / {target:g}" if floor else ""
         ratio = f"{value:.2f}x" if against_etcd and value is not None else ""
         self.lines.append([title + (f", {unit}" if unit else ""),
                            *(cell(results, row, kind, metric)
-                             for kind in ("kedge", "etcd", "kine", "echo")), ratio, bar, said])
+                             for kind in self.servers), ratio, bar, said])
 
     def build(self):
         for row in plan.ROWS:
@@ -129,10 +137,17 @@ class Table:
             self.add(f"{title}: the store's CPU per write", row, "cpu_us", 0, 0, True, unit="us")
         for row, title, metric, unit, floor, target, is_ratio in plan.FIGURES:
             self.add(title, row, metric, floor or 0, target or 0, True, is_ratio, unit)
+        errors = {(line["row"], line["server"]) for line in self.results.lines
+                  if line.get("problem") and line["server"] in ("kedge", "synced", "light", "pair")}
+        self.missed += [f"{row} on {server}" for row, server in sorted(errors - self.shown)]
         return self
 
+    def counts(self) -> tuple[int, int, int]:
+        """The rows that passed, failed and were inconclusive. A row without a floor can only fail."""
+        return self.passed, len(self.missed), len(self.doubtful)
+
     def text(self):
-        return markdown(["row", "kedge", "etcd", "kine", "no store", "kedge / etcd", "floor / target", "reached"],
+        return markdown(["row", *self.servers[:-1], "no store", "kedge / etcd", "floor / target", "reached"],
                         self.lines)
 
 
@@ -159,6 +174,15 @@ def notes(results):
     return "\n".join([*disk, gate + " (left out, or marked * where there is no other)"])
 
 
+def steady_rounds(results: Results) -> str:
+    """The target of the steady load applies to each round."""
+    own, etcd = ([line["p999_us"] for line in results.lines
+                  if (line["row"], line["server"]) == ("steady_whole", server) and "p999_us" in line]
+                 for server in ("kedge", "etcd"))
+    below = [ours < theirs for ours, theirs in zip(own, etcd)]
+    return f"- p99.9 under a steady load is below etcd's in {sum(below)} of {len(below)} rounds\n" if below else ""
+
+
 def client_share(results):
     """Where the client, not the server, may have set the pace."""
     said = []
@@ -171,16 +195,16 @@ def client_share(results):
 
 
 def write(out, results_file):
-    """Writes build/bench/table.md and prints it; the titles of rows that miss a floor."""
+    """Writes build/bench/table.md and prints it; returns Table.counts()."""
     results = Results(results_file)
     table = Table(results).build()
     text = "\n".join([table.text(), pairs(results), card.table(results, markdown, number), notes(results),
-                      client_share(results), ""])
+                      client_share(results), steady_rounds(results)])
     with open(os.path.join(out, "table.md"), "w", encoding="ascii") as file:
         file.write(text)
     print(text)
     if table.doubtful:
-        print("below the floor, but inconclusive: " + "; ".join(table.doubtful))
+        print("skipped as inconclusive: " + "; ".join(table.doubtful))
     if table.missed:
-        print("below the floor: " + "; ".join(table.missed))
-    return table.missed
+        print("FAILED: " + "; ".join(table.missed))
+    return table.counts()

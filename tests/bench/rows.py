@@ -44,7 +44,8 @@ NO_WATCH = {"echo": "no watches"}
 # The objects of each group, made before its rows run; the order of rows is fixed, because a
 # thousand connections leave etcd with a larger heap.
 GROUPS = {"small": {"keys": 10000, "value": 256}, "large": {"keys": 10000, "value": 1024},
-          "objects": {"keys": 10000, "value": 5000}, "watch": {"keys": 1000, "value": 256}}
+          "objects": {"keys": 10000, "value": 5000}, "watch": {"keys": 1000, "value": 256},
+          "megabyte": {"keys": 100, "value": 1000000}}
 
 ROWS = [
     # The first 3,000 puts also fill the new WAL with zeros, so even a quick run needs a long warm-up.
@@ -78,6 +79,8 @@ ROWS = [
     # As pods are: more of them than any cache of ours holds.
     Row("objects_500", "list of 500 x 5 KB, 1 client", {"limit": 500}, "list", group="objects",
         floor=1, target=2, quick=True),
+    Row("get_1mb", "get of 1 MB out of 100 MB, 10 connections", {"conns": 10}, "get", group="megabyte",
+        floor=0.8, target=1.5, quick=True),
     Row("watch_1000", "watch fan-out, 1 update to 1,000 watchers",
         {"conns": 10, "slots": 1, "watchers": 1000}, "watch", group="watch", floor=2, target=5,
         skip=NO_WATCH, quick=True, metric="events_rate"),
@@ -91,7 +94,7 @@ SHARES = [
     ("cpu", "CPU per request", "cpu_us", ["put_1x1", "put_10x1", "put_100x1", "put_10x100",
                                           "put_1000x1"], 0.4, 0.15),
     ("cpu", "CPU per request", "cpu_us", ["get_1x1", "get_10x10", "get_100x1"], 0.4, 0.2),
-    ("written", "bytes written per put", "written_bytes", ["put_1x1"], 1.6, 1.2),
+    ("written", "bytes written per put", "written_bytes", ["put_1x1"], 1.6, 1),
     ("written", "bytes written per put", "written_bytes", ["put_10x100"], 1.05, 0.85),
 ]
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """make bench: kedge, etcd and kine side by side on one machine and one disk.
 
-run.py [--rows a,b*] [--rounds N] [--quick] [--keep] [--docs] [--report-only]
+run.py [--rows a,b*] [--against a,b] [--rounds N] [--quick] [--keep] [--docs] [--report-only]
 
 Every round starts each server fresh, with fsync on, makes the objects, and then takes the servers
 in turn, row by row. Before each run two threads must be at least 1.7 times as fast as one and have
@@ -15,6 +15,7 @@ says that the server serves. Results are lines of JSON in build/bench/results.js
 DISK="sync=5ms rate=10M" gives all of them a disk of that speed, see tests/faults/disk/slow.
 """
 import argparse
+import copy
 import fnmatch
 import json
 import os
@@ -34,6 +35,7 @@ from servers import Server, ServerError
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 OUT = os.path.join(ROOT, "build", "bench")
+OTHER_SERVERS = ("etcd", "kine", "echo")
 GATE_RATIO = 1.7
 GATE_SHARE = 0.9  # of a core, for the worse of two threads: nobody else is busy here
 GRACE_S = 240  # beyond its own seconds, until a run of the client counts as hung
@@ -43,10 +45,12 @@ def parse_arguments():
     env = os.environ
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rows", default=env.get("ROWS", ""))
+    parser.add_argument("--against", default=env.get("AGAINST", ",".join(OTHER_SERVERS)),
+                        help="the servers to compare with; one may be a release of kedge, or the path of its program")
     parser.add_argument("--rounds", type=int, default=int(env.get("ROUNDS", "3")))
     parser.add_argument("--quick", action="store_true", default=env.get("QUICK", "") == "1")
     parser.add_argument("--keep", action="store_true", default=env.get("KEEP", "") == "1")
-    parser.add_argument("--minutes", type=int, default=int(env.get("MINUTES", "4")),
+    parser.add_argument("--minutes", type=float, default=float(env.get("MINUTES", "4")),
                         help="of the steady load in each round")
     parser.add_argument("--docs", action="store_true", default=env.get("DOCS", "") == "1",
                         help="update the measured rows in the manual and in README.md")
@@ -67,10 +71,12 @@ class Bench:
         self.programs = {"kedge": os.path.join(ROOT, "build", "kedge")}
         self.load_program = os.path.join(ROOT, "build/release/tests/bench/load")
         self.machine_program = os.path.join(ROOT, "build/release/tests/bench/machine")
-        self.programs["echo"] = self.machine_program
+        self.against = [name for name in arguments.against.split(",") if name]
+        if "echo" in self.against:
+            self.programs["echo"] = self.machine_program
+        self.recorded_as = {}
         self.results_file = os.path.join(OUT, "results.jsonl")
         self.data = self.own_data = os.environ.get("BENCH_DATA", os.path.join(OUT, "data"))
-        self.failures = 0
         self.gate = (0.0, False)
         os.makedirs(self.data, exist_ok=True)
 
@@ -82,8 +88,31 @@ class Bench:
     def say(self, text):
         print(f"{time.strftime('%H:%M:%S')} {text}", file=sys.stderr, flush=True)
 
+    def find_baseline(self, name: str) -> None:
+        if "baseline" in self.programs:
+            sys.exit(f"AGAINST takes {', '.join(OTHER_SERVERS)} and only one other kedge")
+        if "/" not in name:
+            name = subprocess.run([os.path.join(ROOT, "tests/upgrade/build.sh"), "--optimized", name],
+                                  stdout=subprocess.PIPE, text=True, check=False).stdout.strip() or name
+        if not os.path.isfile(name):
+            sys.exit(f"AGAINST: there is no program for {name}")
+        self.programs["baseline"] = name
+
+    def versions(self) -> list["Bench"]:
+        """Rows that compare kedge with itself run a second time, with the baseline in its place."""
+        if "baseline" not in self.programs:
+            return [self]
+        other = copy.copy(self)
+        other.programs = {"kedge": self.programs["baseline"]}
+        other.recorded_as = {"kedge": "baseline", "synced": "baseline_synced", "pair": "baseline_pair"}
+        return [self, other]
+
     def find_programs(self):
-        built = subprocess.run([os.path.join(ROOT, "tests/bench/build.sh")], stdout=subprocess.PIPE,
+        for name in self.against:
+            if name not in OTHER_SERVERS:
+                self.find_baseline(name)
+        flags = [] if "kine" in self.against else ["--without-kine"]
+        built = subprocess.run([os.path.join(ROOT, "tests/bench/build.sh"), *flags], stdout=subprocess.PIPE,
                                text=True, check=False)
         if built.returncode == 77:
             self.say("etcd cannot be had here: kedge is measured alone")
@@ -92,7 +121,7 @@ class Bench:
             sys.exit("etcd could not be built")
         for line in built.stdout.splitlines():
             name, _, value = line.partition("=")
-            if name in ("ETCD", "KINE"):
+            if name.lower() in self.against:
                 self.programs[name.lower()] = value
             elif name == "KINE_SKIPPED":
                 self.say(f"skipped: {value}")
@@ -110,12 +139,12 @@ class Bench:
             time.sleep(0.2 * (attempt + 1))
 
     def record(self, row, server, round_number, figures):
+        server = self.recorded_as.get(server, server)
         line = {"row": row, "server": server, "round": round_number, "gate": self.gate[0],
                 "gated": self.gate[1], "quick": self.quick, "slow_disk": bool(os.environ.get("DISK")), **figures}
         with open(self.results_file, "a", encoding="ascii") as out:
             out.write(json.dumps(line) + "\n")
         if line.get("problem"):
-            self.failures += server == "kedge"
             self.say(f"{row} on {server} FAILED: {line['problem']}")
 
     def load(self, server, workload, on_line=None, core=None, **options):
@@ -158,7 +187,7 @@ class Bench:
         if server.kind == "kine":  # it knows only the transactions that kube-apiserver sends
             figures = self.load(server, "create", **options)
         else:
-            figures = self.load(server, "fill", batch=min(100, server.keys), **options)
+            figures = self.load(server, "fill", batch=min(100, server.keys, 1000000 // server.value), **options)
         if figures["problem"]:
             raise ServerError(f"{server.kind} could not be filled: {figures['problem']}")
 
@@ -167,11 +196,11 @@ class Bench:
 
     def kinds(self, round_number, with_echo=True):
         """The order of the servers moves on with each round."""
-        kinds = [k for k in ("kedge", "etcd", "kine", "echo") if k in self.programs]
-        if not with_echo:
+        kinds = [k for k in ("kedge", "baseline", *OTHER_SERVERS) if k in self.programs]
+        if not with_echo and "echo" in kinds:
             kinds.remove("echo")
         if self.quick and round_number > 1:  # slow, and nothing is compared with its spread
-            kinds = [k for k in kinds if k in ("kedge", "etcd")]
+            kinds = [k for k in kinds if k in ("kedge", "baseline", "etcd")]
         turn = round_number % len(kinds)
         return kinds[turn:] + kinds[:turn]
 
@@ -238,13 +267,12 @@ def main():
         begun = time.monotonic()
         bench.run()
         bench.say(f"measured for {time.monotonic() - begun:.0f} s")
-    missed = report.write(OUT, bench.results_file)
+    passed, failed, skipped = report.write(OUT, bench.results_file)
     plots.draw(report.Results(bench.results_file), os.path.join(OUT, "img"))
     if arguments.docs:
         page.publish(ROOT, report.Results(bench.results_file))
-    if bench.failures:
-        sys.exit(f"{bench.failures} runs on kedge failed")
-    sys.exit(1 if missed else 0)
+    print(f"{passed} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""))
+    sys.exit(1 if failed else 0)
 
 
 if __name__ == "__main__":

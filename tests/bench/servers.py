@@ -51,7 +51,7 @@ class Server:
         program = self.programs["kedge" if self.kind in ("synced", "light") else self.kind]
         common = ["--data-dir", self.data_folder(), "--listen-client-urls", self.url(),
                   "--advertise-client-urls", self.url(), "--quota-backend-bytes", str(QUOTA_BYTES)]
-        if self.kind == "kedge":
+        if self.kind in ("kedge", "baseline"):
             return [program, "serve", *common]
         if self.kind == "light":
             return [program, "serve", *common, "--light-writes"]

@@ -9,11 +9,15 @@ import report
 import rows as plan
 
 
-def fails(row: str, metric: str, rounds: list[float], etcd: float = 1, **conditions: object) -> bool:
+def counts(row: str, metric: str, rounds: list[float], etcd: float = 1, **conditions: object) -> tuple[int, int, int]:
     results = report.Results("")
     results.lines = [{"row": row, "server": server, "gated": True, metric: value, **conditions}
                      for server, values in (("kedge", rounds), ("etcd", [etcd])) for value in values]
-    return bool(report.Table(results).build().missed)
+    return report.Table(results).build().counts()
+
+
+def fails(row: str, metric: str, rounds: list[float], etcd: float = 1, **conditions: object) -> bool:
+    return counts(row, metric, rounds, etcd, **conditions)[1] > 0
 
 
 class Verdicts(unittest.TestCase):
@@ -30,6 +34,19 @@ class Verdicts(unittest.TestCase):
             self.assertFalse(fails("put_1x1", "rate", [1], **conditions))
             self.assertTrue(fails("sites", "meta_bytes", [1000], **conditions))
             self.assertTrue(fails("put_1x1", "rate", [9], problem="a wrong response", **conditions))
+
+    def test_only_a_median_that_reaches_its_floor_counts_as_passed(self) -> None:
+        self.assertEqual(counts("put_1x1", "rate", [2]), (1, 0, 0))
+        self.assertEqual(counts("put_1x1", "rate", [1]), (0, 1, 0))
+        self.assertEqual(counts("put_1x1", "rate", [1, 1, 2]), (0, 0, 1))
+        self.assertEqual(counts("put_1x1", "rate", [1], gated=False), (0, 0, 1))
+        self.assertEqual(counts("put_1x1", "rate", [2], server="kedge"), (0, 0, 1))  # etcd is missing
+        self.assertEqual(counts("stream_10000", "rate", [2]), (0, 0, 0))
+
+    def test_an_error_of_any_server_under_test_fails(self) -> None:
+        for server in ("kedge", "synced", "light", "pair"):
+            self.assertTrue(fails("pair_1x1", "rate", [9], server=server, problem="a wrong response"))
+        self.assertFalse(fails("pair_1x1", "rate", [9], server="baseline", problem="a wrong response"))
 
     def test_the_published_results_pass_with_a_margin(self) -> None:
         lines = Path(__file__).with_name("README.md").read_text(encoding="utf-8").splitlines()

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# build.sh [--package] [VERSION] : builds a release from the Git history into the cache, once, and prints the path of
-# its program, or of its Debian package. The default is the last release. The program is not optimized, which shortens
-# the build. Exit status 77 means that the release cannot be built here.
+# build.sh [--package | --optimized] [VERSION] : builds a release from the Git history into the cache, once, and prints
+# the path of its program, or of its Debian package. The default is the last release. By default the program is not
+# optimized, which shortens the build. Exit status 77 means that the release cannot be built here.
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 1
 . tests/lib/lib.sh
@@ -20,6 +20,10 @@ build_program() {
 	make -s -j"${JOBS:-$(nproc)}" WERROR=0 CFLAGS='-std=c17 -O0 -g0 -U_FORTIFY_SOURCE' all && cp build/kedge "$1"
 }
 
+build_optimized() {
+	make -s -j"${JOBS:-$(nproc)}" WERROR=0 all && cp build/kedge "$1"
+}
+
 build_package() {
 	deploy/deb.sh "$version" && cp "build/deb/kedge_${version}_$(dpkg --print-architecture).deb" "$1"
 }
@@ -27,6 +31,10 @@ build_package() {
 build=build_program name=kedge
 if [ "${1:-}" = --package ]; then
 	build=build_package name=kedge.deb
+	shift
+elif [ "${1:-}" = --optimized ]; then
+	build=build_optimized name=kedge-optimized
+	unset CFLAGS
 	shift
 fi
 version=${1:-$(printf '%s\n' "${!commits[@]}" | sort -V | tail -n 1)}
