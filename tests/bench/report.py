@@ -78,12 +78,15 @@ class Table:
         has_baseline = any(line["server"] == "baseline" for line in results.lines)
         self.servers = ["kedge", *(["baseline"] if has_baseline else []), "etcd", "kine", "echo"]
 
+    def can_judge(self, row: str, metric: str) -> bool:
+        """A busy machine can also flatter kedge, because it slows etcd down more."""
+        was_quiet = all(self.results.of(row, server, metric)[1] for server in ("kedge", "etcd"))
+        has_slow_disk = any(line.get("slow_disk") for line in self.results.lines if line["row"] == row)
+        return metric in plan.UNTIMED or (was_quiet and not has_slow_disk)
+
     def confirm(self, row: str, metric: str, limit: float, is_maximum: bool) -> str:
         """Judges a median that misses its floor. A regression shows in every round, and a disturbance does not."""
-        values, was_quiet = self.results.of(row, "kedge", metric)
-        has_slow_disk = any(line.get("slow_disk") for line in self.results.lines if line["row"] == row)
-        if (has_slow_disk or not was_quiet) and metric not in plan.UNTIMED:
-            return "not judged"
+        values, _ = self.results.of(row, "kedge", metric)
         return "noisy" if (min(values) <= limit if is_maximum else max(values) >= limit) else "MISSED"
 
     def add(self, title, row, metric, floor, target, is_share, against_etcd=True, unit=""):
@@ -98,7 +101,7 @@ class Table:
         said = verdict(value, floor, target, is_share)
         if said == "MISSED":
             said = self.confirm(row, metric, floor * (other if against_etcd else 1), is_share)
-        if floor and value is None:
+        if floor and (value is None or not self.can_judge(row, metric)):
             said = "not judged"
         if results.problem(row, "kedge"):
             said = "FAILED"

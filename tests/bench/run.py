@@ -67,7 +67,7 @@ class Bench:
         self.patterns = [p for p in arguments.rows.split(",") if p]
         self.seconds = 1 if self.quick else 5
         self.warmup_ms = 200 if self.quick else 1000
-        self.gate_tries = 3 if self.quick else 10
+        self.gate_tries = 3 if self.quick and os.environ.get("REQUIRE_ALL") != "1" else 10
         self.programs = {"kedge": os.path.join(ROOT, "build", "kedge")}
         self.load_program = os.path.join(ROOT, "build/release/tests/bench/load")
         self.machine_program = os.path.join(ROOT, "build/release/tests/bench/machine")

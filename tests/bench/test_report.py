@@ -40,6 +40,7 @@ class Verdicts(unittest.TestCase):
         self.assertEqual(counts("put_1x1", "rate", [1]), (0, 1, 0))
         self.assertEqual(counts("put_1x1", "rate", [1, 1, 2]), (0, 0, 1))
         self.assertEqual(counts("put_1x1", "rate", [1], gated=False), (0, 0, 1))
+        self.assertEqual(counts("put_1x1", "rate", [9], gated=False), (0, 0, 1))
         self.assertEqual(counts("put_1x1", "rate", [2], server="kedge"), (0, 0, 1))  # etcd is missing
         self.assertEqual(counts("stream_10000", "rate", [2]), (0, 0, 0))
 
