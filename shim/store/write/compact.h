@@ -48,7 +48,7 @@ void sweeper_fini(struct sweeper *sweeper);
 bool sweeper_pending(const struct sweeper *sweeper);
 /* All that pins leave free is gone. */
 bool sweeper_settled(const struct sweeper *sweeper);
-/* Clients wait for the slice that is under way, so slices are short while small commits keep coming.
+/* Clients wait for the slice that is under way, so slices are short while small commits arrive.
  * Each slice costs a sync, so they stay long on a slow disk, in an idle store, and where short ones
  * could fall behind the writes. */
 void sweeper_note_commit(struct sweeper *sweeper, size_t rows, bool may_shorten);
