@@ -4,6 +4,9 @@
  * A restored store is a new member of a new cluster and begins at a revision that the old one never
  * reached: clients and peers that remember the old store must not take a revision or a dot of the
  * new one for one that they have seen.  All history is marked compacted, so watchers list anew. */
+#include "shim/snapshot/restore.h"
+
+#include "shim/base/plural.h"
 #include "shim/snapshot/bolt_format.h"
 #include "shim/snapshot/etcd_snapshot.h"
 #include "shim/store/files/adopt.h"
@@ -309,6 +312,12 @@ static enum err beginning_find(const struct snapshot *snapshot, const struct res
 {
 	enum err e = ERR_OK;
 
+	if (how->rolls_back && snapshot->etcd && etcd_snapshot_forgets(snapshot->etcd))
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot roll back other sites to %s: etcd has written to it "
+				   "since kedge created it, so its sync metadata is lost. Restore "
+				   "it without --policy rollback",
+				   snapshot->path);
 	beginning->source = beginning->head = status_of(snapshot).revision;
 	if (!how->keeps_history)
 		e = new_data_head(beginning->source, how->bump_revision, &beginning->head, problem);
@@ -322,7 +331,7 @@ static enum err beginning_find(const struct snapshot *snapshot, const struct res
 static enum err restore_into(struct snapshot *snapshot, const char *data_dir,
 			     const struct restore_how *how, char *problem)
 {
-	struct beginning beginning;
+	struct beginning beginning = {0};
 	struct new_data data;
 	enum err e = beginning_find(snapshot, how, &beginning, problem);
 
@@ -349,16 +358,32 @@ enum err store_snapshot_restore(const char *path, const char *data_dir,
 
 	if (e)
 		return e;
-	if (how->rolls_back && snapshot.etcd && etcd_snapshot_forgets(snapshot.etcd))
-		e = problem_say(problem, ERR_STORAGE,
-				"cannot roll back other sites to %s: etcd has written to it "
-				"since kedge created it, so its sync metadata is lost. Restore "
-				"it without --policy rollback",
-				path);
-	if (!e)
-		e = restore_into(&snapshot, data_dir, how, problem);
+	e = restore_into(&snapshot, data_dir, how, problem);
 	if (!e && snapshot.etcd)
 		etcd_snapshot_remark(snapshot.etcd, problem);
+	snapshot_close(&snapshot);
+	return explain(problem, e, data_dir);
+}
+
+enum err snapshot_try_restore(const char *path, const char *data_dir, const struct restore_how *how,
+			      char problem[STORE_PROBLEM_BYTES])
+{
+	struct beginning beginning = {0};
+	struct snapshot snapshot;
+	struct new_data data;
+	enum err e = snapshot_open(&snapshot, path, problem);
+
+	if (e)
+		return e;
+	e = beginning_find(&snapshot, how, &beginning, problem);
+	if (!e)
+		e = new_data_open(&data, data_dir, problem);
+	if (!e) {
+		new_data_fini(&data); /* An unfinished data directory leaves nothing behind. */
+		snprintf(problem, STORE_PROBLEM_BYTES, "The snapshot has %s at revision %lld.",
+			 COUNTED(status_of(&snapshot).total_keys, "key"),
+			 (long long)beginning.source);
+	}
 	snapshot_close(&snapshot);
 	return explain(problem, e, data_dir);
 }

@@ -13,9 +13,9 @@
 #include "shim/pair/replication/in_sync.h"
 #include "shim/snapshot/input_file.h"
 #include "shim/snapshot/part.h"
+#include "shim/snapshot/restore.h"
 #include "shim/snapshot/save.h"
 #include "shim/store/files/backup.h"
-#include "shim/store/files/new_data.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -236,27 +236,6 @@ int snapshot_save_run(const struct invocation *call)
 
 /* --- restore ---------------------------------------------------------------------------------- */
 
-/* A new data directory that is never finished leaves nothing behind. */
-static enum err try_restore(const char *path, const char *data_dir, const struct restore_how *how,
-			    char problem[STORE_PROBLEM_BYTES])
-{
-	struct snapshot_status found;
-	struct new_data data;
-	int64_t head;
-	enum err e = store_snapshot_status(path, &found, problem);
-
-	if (!e && !how->keeps_history)
-		e = new_data_head(found.revision, how->bump_revision, &head, problem);
-	if (!e)
-		e = new_data_open(&data, data_dir, problem);
-	if (e)
-		return e;
-	new_data_fini(&data);
-	snprintf(problem, STORE_PROBLEM_BYTES, "The snapshot has %s at revision %lld.",
-		 COUNTED(found.total_keys, "key"), (long long)found.revision);
-	return ERR_OK;
-}
-
 static int print_restored(const struct invocation *call, const char *name, const char *note,
 			  bool rolls_back)
 {
@@ -322,7 +301,7 @@ int snapshot_restore_run(const struct invocation *call)
 	activity_start("Restoring the snapshot");
 	e = input_file_open(&input, call->argument, problem);
 	if (!e && invocation_has(call, "--dry-run"))
-		e = try_restore(input.path, data_dir, &how, problem);
+		e = snapshot_try_restore(input.path, data_dir, &how, problem);
 	else if (!e)
 		e = store_snapshot_restore(input.path, data_dir, &how, problem);
 	activity_stop();

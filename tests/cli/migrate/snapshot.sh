@@ -151,6 +151,8 @@ check "once the etcd wrote, that is left behind" restore four f
 check "and told" says 'sync metadata is discarded' cat "$work/out"
 check "it cannot win over other sites" says 'without --policy rollback' \
 	"$kedge" snapshot restore "$work/four" --data-dir "$work/none" --policy rollback
+check "the dry run refuses it too" says 'without --policy rollback' \
+	"$kedge" snapshot restore "$work/four" --data-dir "$work/none" --policy rollback --dry-run
 etcd_end
 check "what an etcd serves from is no snapshot" says 'kedge import FILE' \
 	"$kedge" snapshot restore "$work/etcd/data/member/snap/db" --data-dir "$work/none"
