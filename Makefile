@@ -4,6 +4,7 @@
 # Each variant has its own directory in build/:
 #   SAN=address,undefined or SAN=thread   with sanitizers
 #   DEBUG=1                               for a debugger
+#   COVERAGE=1                            unoptimized, with clang's branch counters, for `make coverage`
 #   FUZZ=1 or FUZZ=cov                    the fuzz targets, built with clang; `cov` adds coverage
 
 SHELL := /bin/bash
@@ -12,9 +13,18 @@ comma := ,
 ifdef FUZZ
 CC := clang
 SAN := fuzzer-no-link,address,undefined
-COVERAGE := $(if $(filter cov,$(FUZZ)),-fprofile-instr-generate -fcoverage-mapping)
+COUNTERS := $(if $(filter cov,$(FUZZ)),-fprofile-instr-generate -fcoverage-mapping)
+VARIANT := $(if $(COUNTERS),cov,fuzz)
+else ifdef COVERAGE
+CC := clang
+# With %c and relocation, the counters are in a mapped file, so they survive SIGKILL.  The path is compiled in, because
+# some tests clear the environment.
+COUNTERS := -O0 -g0 -U_FORTIFY_SOURCE -fprofile-instr-generate=$(CURDIR)/build/coverage/profiles/%m%c.profraw \
+	-fcoverage-mapping -fprofile-update=atomic -mllvm -runtime-counter-relocation -Qunused-arguments
+VARIANT := coverage
+else
+VARIANT := $(if $(SAN),$(subst $(comma),-,$(SAN)),$(if $(DEBUG),debug,release))
 endif
-VARIANT := $(if $(FUZZ),$(if $(COVERAGE),cov,fuzz),$(if $(SAN),$(subst $(comma),-,$(SAN)),$(if $(DEBUG),debug,release)))
 OUT := build/$(VARIANT)
 GEN := build/gen
 JOBS := $(shell nproc)
@@ -28,7 +38,7 @@ include deploy/dist.mk      # packages and images
 .PHONY: all help deps run install clean
 .DELETE_ON_ERROR:
 
-all: $(OUT)/kedge $(if $(SAN)$(DEBUG),,build/kedge)
+all: $(OUT)/kedge $(if $(SAN)$(DEBUG)$(COVERAGE),,build/kedge)
 
 help:
 	@cat deploy/make-help.txt

@@ -43,7 +43,7 @@ HARDENING := -fstack-protector-strong -fstack-clash-protection -fPIE \
 	$(if $(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),-fcf-protection)
 KEDGE_CPPFLAGS := -D_GNU_SOURCE -I. -I$(GEN) $(call pkg_config,--cflags $(PKGS) grpc) $(GRPC_FEATURES:%=-DHAVE_GRPC_%)
 KEDGE_CFLAGS := -std=c17 $(if $(DEBUG),-Og -g3,-O2 -g) -ffile-prefix-map=$(CURDIR)=. $(HARDENING) \
-	$(if $(SAN),-fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=all) $(COVERAGE)
+	$(if $(SAN),-fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=all) $(COUNTERS)
 KEDGE_LDFLAGS := -pie -Wl,-z,relro,-z,now,-z,pack-relative-relocs -Wl,--as-needed \
 	$(if $(SAN),-fsanitize=$(SAN),-static-libgcc -Wl$(comma)--gc-sections)
 

@@ -19,6 +19,12 @@ test-san: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) SAN=$(SAN) all test-programs
 	@tests/san.sh "$(SAN)"
 
+# The branch coverage of the tests: make coverage TEST_PARTS="unit simulator".
+.PHONY: coverage
+coverage: deps
+	@$(MAKE) --no-print-directory -j$(JOBS) COVERAGE=1 all test-programs
+	@tests/coverage/run.sh
+
 # The thread sanitizer on the store, the pair and the mirror.
 .PHONY: test-threads
 test-threads:
