@@ -8,6 +8,7 @@
 #include "sync/wire.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -42,14 +43,17 @@ static int select_bundle_file(const struct dirent *entry)
 	return is_bundle_file(entry->d_name);
 }
 
-/* Lists the bundle's files by name, with scandir().  Returns 0 if the directory does not exist. */
-static int list(const char *folder, struct dirent ***ret_names)
+/* Lists the bundle's files by name, with scandir().  Only a missing directory counts as empty. */
+static enum err list(const char *folder, struct dirent ***ret_names, int *ret_count,
+		     char problem[ENROL_PROBLEM_BYTES])
 {
 	int count = scandir(folder, ret_names, select_bundle_file, alphasort);
 
-	if (count < 0)
-		*ret_names = NULL;
-	return count < 0 ? 0 : count;
+	if (count < 0 && errno != ENOENT && errno != ENOTDIR)
+		return problem_say(problem, ERR_STORAGE, "cannot read %.300s: %s", folder,
+				   strerror(errno));
+	*ret_count = count < 0 ? 0 : count;
+	return ERR_OK;
 }
 
 static void free_list(struct dirent **names, int count)
@@ -81,8 +85,8 @@ enum err identity_bundle_gather(const char *data_dir, struct buffer *bundle,
 {
 	struct dirent **names = NULL;
 	char folder[PATH_BYTES];
-	int count = list(folder_of(data_dir, folder), &names);
-	enum err e = ERR_OK;
+	int count = 0;
+	enum err e = list(folder_of(data_dir, folder), &names, &count, problem);
 
 	for (int i = 0; i < count && !e; i++)
 		e = add(folder, names[i]->d_name, bundle, problem);
@@ -157,9 +161,9 @@ static enum err remove_others(const char *folder, struct bytes bundle, bool *ret
 			      char problem[ENROL_PROBLEM_BYTES])
 {
 	struct dirent **names = NULL;
-	int count = list(folder, &names);
+	int count = 0;
 	struct bytes contents;
-	enum err e = ERR_OK;
+	enum err e = list(folder, &names, &count, problem);
 
 	for (int i = 0; i < count && !e; i++) {
 		if (find(bundle, names[i]->d_name, &contents))

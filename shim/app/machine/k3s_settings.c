@@ -173,6 +173,8 @@ static void merge_files(struct k3s_settings *settings, const char *root,
 	merge_file(settings, path);
 	snprintf(path, sizeof(path), "%s%s.d", root, settings->file);
 	count = scandir(path, &entries, is_yaml, alphasort);
+	if (count < 0 && errno != ENOENT && errno != ENOTDIR)
+		note_unusable(settings, path, strerror(errno));
 	for (int i = 0; i < count; i++) {
 		const int order = drop_in ? strcmp(entries[i]->d_name, own) : -1;
 

@@ -70,10 +70,11 @@ static enum err sync_one(const char *path, char *problem)
 	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	int failed;
 
-	if (fd < 0)
+	if (fd < 0 && errno != EIO && errno != EMFILE && errno != ENFILE && errno != ENOMEM)
 		return ERR_OK;
-	failed = fsync(fd) && errno != EINVAL && errno != ENOTSUP ? errno : 0;
-	close(fd);
+	failed = fd < 0 || (fsync(fd) && errno != EINVAL && errno != ENOTSUP) ? errno : 0;
+	if (fd >= 0)
+		close(fd);
 	return failed ? problem_say(
 				problem,
 				fault(ERR_STORAGE, "cannot fsync %s: %s", path, strerror(failed)),
