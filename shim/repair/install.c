@@ -42,11 +42,10 @@ static enum err cannot(const char *verb, const char *path, char *problem)
 
 /* --- keeping ---------------------------------------------------------------------------------- */
 
-static enum err transfer(int (*operation)(const char *, const char *), const char *from,
-			 const char *to, char *problem)
+static enum err link_database(const char *from, const char *to, char *problem)
 {
 	for (const char *const *suffix = suffixes; *suffix; suffix++)
-		if (operation(JOINED(from, *suffix), JOINED(to, *suffix)) &&
+		if (link(JOINED(from, *suffix), JOINED(to, *suffix)) &&
 		    (errno != ENOENT || !**suffix))
 			return cannot("create", JOINED(to, *suffix), problem);
 	return ERR_OK;
@@ -63,7 +62,7 @@ static enum err free_manual_name(const char *data_dir, const char *kept, char *p
 		return ERR_OK;
 	}
 	e = set_aside_path(data_dir, "damaged", older, problem);
-	return e ? e : transfer(rename, kept, older, problem);
+	return e ? e : set_aside_rename(kept, older, problem);
 }
 
 enum err install_keep(const char *data_dir, enum keeping keeping, struct bytes report,
@@ -85,7 +84,7 @@ enum err install_keep(const char *data_dir, enum keeping keeping, struct bytes r
 		 !small_file_replace(JOINED(directory, "/" INSTALL_REPORT_NAME), report, 0600))
 		e = cannot("write to", directory, problem);
 	if (!e)
-		e = transfer(link, JOINED(data_dir, "/" STORE_DB_NAME), ret_kept, problem);
+		e = link_database(JOINED(data_dir, "/" STORE_DB_NAME), ret_kept, problem);
 	return e ? e : datadir_sync(directory, problem);
 }
 

@@ -62,10 +62,12 @@ enum err repair_files_set_aside(const char *data_dir, char problem[PROBLEM_BYTES
 	if (!e && mkdir(directory, 0700))
 		e = problem_say(problem, ERR_STORAGE, "cannot create %s: %s", directory,
 				strerror(errno));
-	if (!e)
-		e = set_aside_database(data_dir, path_of(path, directory, STORE_DB_NAME, ""),
-				       problem);
-	if (!e)
+	if (e)
+		return e;
+	e = set_aside_database(data_dir, path_of(path, directory, STORE_DB_NAME, ""), problem);
+	if (e)
+		rmdir(directory); /* an empty one would count toward REPAIRS_MAX */
+	else
 		e = datadir_sync(directory, problem);
 	if (!e) /* only for the report of a failing disk */
 		(void)repair_log_add(data_dir, problem);

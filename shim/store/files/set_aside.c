@@ -97,11 +97,11 @@ enum err set_aside_path(const char *data_dir, const char *kind, char ret_path[PA
 	return ERR_OK;
 }
 
-static enum err move(const char *data_dir, const char *path, const char *suffix, char *problem)
+static enum err move(const char *database, const char *path, const char *suffix, char *problem)
 {
-	char from[PATH_MAX], to[PATH_MAX];
+	char from[PATH_MAX + 8], to[PATH_MAX + 8];
 
-	snprintf(from, sizeof(from), "%s/" STORE_DB_NAME "%s", data_dir, suffix);
+	snprintf(from, sizeof(from), "%s%s", database, suffix);
 	snprintf(to, sizeof(to), "%s%s", path, suffix);
 	if (rename(from, to) && errno != ENOENT)
 		return problem_say(problem, ERR_STORAGE, "cannot rename %s: %s", from,
@@ -110,13 +110,26 @@ static enum err move(const char *data_dir, const char *path, const char *suffix,
 }
 
 /* The WAL moves first, because SQLite deletes a WAL whose database is missing. */
+enum err set_aside_rename(const char *from, const char *to, char problem[PROBLEM_BYTES])
+{
+	enum err e = move(from, to, "-wal", problem);
+
+	if (e)
+		return e;
+	e = move(from, to, "-shm", problem);
+	if (!e)
+		e = move(from, to, "", problem);
+	if (e && !move(to, from, "-wal", problem))
+		move(to, from, "-shm", problem);
+	return e;
+}
+
 enum err set_aside_database(const char *data_dir, const char *path, char problem[PROBLEM_BYTES])
 {
-	enum err e = move(data_dir, path, "-wal", problem);
+	char database[PATH_MAX];
+	enum err e;
 
-	if (!e)
-		e = move(data_dir, path, "-shm", problem);
-	if (!e)
-		e = move(data_dir, path, "", problem);
+	snprintf(database, sizeof(database), "%s/" STORE_DB_NAME, data_dir);
+	e = set_aside_rename(database, path, problem);
 	return e ? e : datadir_sync(data_dir, problem);
 }
