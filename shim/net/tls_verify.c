@@ -24,8 +24,9 @@ static bool read_pem(BIO *file, STACK_OF(X509_CRL) * revocations)
 			X509_CRL_free(crl);
 			return false;
 		}
-	/* The end of the file is an error too; what counts is that something was found. */
-	return sk_X509_CRL_num(revocations) > 0;
+	/* The end of the file is an error too; any other error would hide the later lists. */
+	return sk_X509_CRL_num(revocations) > 0 &&
+	       ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
 }
 
 static bool read_der(BIO *file, STACK_OF(X509_CRL) * revocations)

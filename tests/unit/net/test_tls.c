@@ -480,6 +480,12 @@ static void test_revocation_list_is_read_again(void **state)
 	wait_for_new_time_stamp();
 	revocations_write(&world->ca, 4, world->crl_file);
 	assert_true(is_served_to(world, &world->client));
+	/* A truncated second list may have revoked this client. */
+	wait_for_new_time_stamp();
+	file = fopen(world->crl_file, "a");
+	fputs("-----BEGIN X509 CRL-----\nMIIB\n", file);
+	fclose(file);
+	assert_false(is_served_to(world, &world->client));
 	/* Without a list nobody can be let in. */
 	wait_for_new_time_stamp();
 	file = fopen(world->crl_file, "w");
