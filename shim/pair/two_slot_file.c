@@ -3,6 +3,7 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/replace_file.h"
+#include "shim/base/user_path.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -84,38 +85,26 @@ static bool write_at(int fd, const uint8_t *from, size_t size, off_t at)
 	return true;
 }
 
-static bool sync_directory_of(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-	char directory[4096];
-
-	snprintf(directory, sizeof(directory), "%.*s", slash ? (int)(slash - path) : 1,
-		 slash ? path : ".");
-	return directory_sync(directory[0] ? directory : "/");
-}
-
 /* If root creates the file, it gets the owner of its directory, so that a server that does not run
  * as root can use it. */
-static bool give_to_owner(int fd, const char *path)
+static bool give_to_owner(int fd, const char *directory)
 {
-	const char *slash = strrchr(path, '/');
-	char directory[4096];
 	struct stat owner;
 
-	snprintf(directory, sizeof(directory), "%.*s", slash ? (int)(slash - path) : 1,
-		 slash ? path : ".");
 	return geteuid() || stat(directory, &owner) || !fchown(fd, owner.st_uid, owner.st_gid);
 }
 
 static int make_file(const char *path)
 {
 	static const uint8_t nothing[2 * SLOT_BYTES];
+	char storage[PATH_MAX];
+	const char *directory = user_path_directory(path, storage);
 	int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600), reason;
 
 	if (fd < 0)
 		return -1;
-	if (give_to_owner(fd, path) && write_at(fd, nothing, sizeof(nothing), 0) && !fsync(fd) &&
-	    sync_directory_of(path))
+	if (give_to_owner(fd, directory) && write_at(fd, nothing, sizeof(nothing), 0) &&
+	    !fsync(fd) && directory_sync(directory))
 		return fd;
 	reason = errno;
 	close(fd);
@@ -206,14 +195,12 @@ enum err slot_file_write(struct slot_file *slots, struct bytes contents,
 /* An existing file is overwritten in place, except on file systems that copy on write. */
 bool slot_file_can_write(const char *path, char problem[SLOT_FILE_PROBLEM_BYTES])
 {
-	const char *slash = strrchr(path, '/');
 	int fd = open(path, O_RDWR | O_CLOEXEC);
 	bool is_missing = fd < 0 && errno == ENOENT;
-	char directory[4096];
+	char storage[PATH_MAX];
+	const char *directory = user_path_directory(path, storage);
 	struct statvfs disk;
 
-	snprintf(directory, sizeof(directory), "%.*s", slash ? (int)(slash - path) : 1,
-		 slash ? path : ".");
 	if (fd >= 0)
 		close(fd);
 	else if (!is_missing || faccessat(AT_FDCWD, directory, W_OK, AT_EACCESS))
