@@ -70,6 +70,11 @@ $(LINK_TESTS): $(OUT)/tests/unit/link/link_rig.o
 $(LINK_TESTS): %: %.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $(filter %.o,$^) $(OUT)/libkedge.a $(LIBS) -lcmocka
 
+# The linker redirects library calls of these tests to failing.c.
+FAILING := tests/unit/files/failing
+$(filter $(OUT)/tests/unit/files/%,$(UNIT)): %: %.o $(OUT)/$(FAILING).o $(HARNESS) $(OUT)/libkedge.a
+	@$(LINK) $$(sed -nE 's/^WRAP\w*\((\w+),.*/-Wl,--wrap=\1/p' $(FAILING).c) -o $@ $^ $(LIBS) -lcmocka
+
 SIM_BOOKS := $(OUT)/tests/sim/oracle.o $(OUT)/tests/sim/thing.o
 $(OUT)/tests/unit/sim/%: $(OUT)/tests/unit/sim/%.o $(SIM_DISK) $(SIM_BOOKS) $(HARNESS) $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS) -lcmocka

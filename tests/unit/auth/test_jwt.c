@@ -7,8 +7,10 @@
 #include <cmocka.h>
 
 #include "shim/auth/jwt.h"
+#include "shim/base/base64.h"
 
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 #include <openssl/pem.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -211,6 +213,42 @@ static void test_a_public_key_gives_no_tokens(void **state)
 	arena_fini(&arena);
 }
 
+static bool is_accepted(const char *header, const char *claims)
+{
+	struct jwt *jwt = open_key("HS256", "secret", true);
+	char token[512];
+	size_t size = base64_encode(token, bytes_of_string(header), BASE64_URL);
+	uint8_t signature[32];
+	struct arena arena;
+	struct asker asker;
+	enum err e;
+
+	token[size++] = '.';
+	size += base64_encode(token + size, bytes_of_string(claims), BASE64_URL);
+	assert_non_null(HMAC(EVP_sha256(), "secret", 6, (uint8_t *)token, size, signature, NULL));
+	token[size++] = '.';
+	base64_encode(token + size, bytes_of(signature, sizeof(signature)), BASE64_URL);
+	arena_init(&arena, SIZE_MAX);
+	e = jwt_read(jwt, token, &arena, &asker);
+	arena_fini(&arena);
+	jwt_free(jwt);
+	return !e;
+}
+
+#define AMY(more) "{\"username\":\"amy\",\"revision\":" more "}"
+
+static void test_a_valid_signature_is_not_sufficient(void **state)
+{
+	const char *header = "{\"alg\":\"HS256\"}";
+
+	(void)state;
+	assert_true(is_accepted(header, AMY("7,\"nbf\":1")));
+	assert_false(is_accepted(header, AMY("7,\"nbf\":1e12")));
+	assert_false(is_accepted(header, AMY("-1")));
+	assert_false(is_accepted(header, AMY("1e19")));
+	assert_false(is_accepted("{\"alg\":\"none\"}", AMY("7")));
+}
+
 static void test_a_token_ends(void **state)
 {
 	char problem[JWT_PROBLEM_BYTES] = "";
@@ -322,6 +360,7 @@ int main(void)
 		cmocka_unit_test(test_tokens_of_etcd_are_read),
 		cmocka_unit_test(test_what_is_signed_is_read),
 		cmocka_unit_test(test_a_public_key_gives_no_tokens),
+		cmocka_unit_test(test_a_valid_signature_is_not_sufficient),
 		cmocka_unit_test(test_a_token_ends),
 		cmocka_unit_test(test_what_cannot_be_used_is_told),
 		cmocka_unit_test(test_a_token_of_others_may_have_odd_numbers),
