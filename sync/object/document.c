@@ -21,11 +21,12 @@ bool document_is_cbor(struct bytes value)
 json_t *document_parse(struct bytes value)
 {
 	struct object_decoder decoder = {.values_left = OBJECT_JSON_VALUES_MAX};
+	json_t *json = object_from_document(&decoder, value);
 
-	if (slice_skip(&value, CBOR_MAGIC))
-		return object_from_cbor(&decoder, value);
-	return value.size ? json_loadb((const char *)value.data, value.size, JSON_ALLOW_NUL, NULL)
-			  : NULL;
+	if (json_is_object(json) || json_is_array(json))
+		return json;
+	json_decref(json);
+	return NULL;
 }
 
 /* Writes the fewest digits that identify the number, which is not negative. */

@@ -58,6 +58,39 @@ json_t *object_binary(const struct object_decoder *decoder, struct bytes bytes)
 	return decoder->part ? decoder->part->string(bytes) : base64_string(bytes);
 }
 
+static bool exceeds_int64(struct bytes token)
+{
+	const struct bytes limit = bytes_of_string(slice_skip(&token, "-") ? "9223372036854775808"
+									   : "9223372036854775807");
+
+	return token.size >= limit.size && slice_find_any(token, ".eE") == token.size &&
+	       (token.size > limit.size || bytes_compare(token, limit) > 0);
+}
+
+/* Go writes floats below 1e21 without an exponent, so they look like huge integers, which Jansson
+ * refuses.  Only those get a fraction, so that all other integers stay exact. */
+static json_t *load_with_huge_numbers(struct bytes rest, size_t flags)
+{
+	struct buffer text = BUFFER_INIT(2 * rest.size);
+	bool is_quoted = false, ok = true;
+	json_t *json;
+
+	while (ok && rest.size) {
+		size_t size = is_quoted ? 1U + (rest.data[0] == '\\' && rest.size > 1)
+					: slice_find_any(rest, "\"[]{},: \t\r\n");
+		const struct bytes token = bytes_of(rest.data, size ? size : 1);
+
+		is_quoted ^= rest.data[0] == '"';
+		rest = bytes_of(rest.data + token.size, rest.size - token.size);
+		ok = buffer_append(&text, token) &&
+		     (!exceeds_int64(token) || buffer_append(&text, BYTES_LITERAL(".0")));
+	}
+	json = ok ? json_loadb((const char *)buffer_bytes(&text).data, text.size, flags, NULL)
+		  : NULL;
+	buffer_fini(&text);
+	return json;
+}
+
 json_t *object_from_document(struct object_decoder *decoder, struct bytes document)
 {
 	const size_t flags = JSON_DECODE_ANY | JSON_ALLOW_NUL;
@@ -69,10 +102,8 @@ json_t *object_from_document(struct object_decoder *decoder, struct bytes docume
 	if (!document.size)
 		return NULL;
 	json = json_loadb((const char *)document.data, document.size, flags, &error);
-	/* Go writes floats below 1e21 without an exponent, so they look like huge integers. */
 	if (!json && json_error_code(&error) == json_error_numeric_overflow)
-		json = json_loadb((const char *)document.data, document.size,
-				  flags | JSON_DECODE_INT_AS_REAL, NULL);
+		json = load_with_huge_numbers(document, flags);
 	return json;
 }
 

@@ -64,12 +64,27 @@ static void numbers_and_strings_are_printed_as_go_prints_them(void **state)
 	json_decref(values);
 }
 
+static void a_huge_number_leaves_the_other_values_exact(void **state)
+{
+	const struct bytes stored =
+		JSON("[18446744073709552000,-9223372036854776000,9223372036854775807,"
+		     "-9223372036854775808,0.000012345678901234568,'\\' 18446744073709552000']\n");
+	json_t *values = document_parse(stored);
+	struct bytes text;
+
+	(void)state;
+	assert_true(document_print(values, 0, &work.arena, &text));
+	assert_true(bytes_equal(text, stored));
+	json_decref(values);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(another_encoding_is_no_local_change),
 		cmocka_unit_test(an_update_keeps_the_uid_and_the_status),
 		cmocka_unit_test(an_object_of_kedge_keeps_its_metadata),
+		cmocka_unit_test(a_huge_number_leaves_the_other_values_exact),
 		cmocka_unit_test(numbers_and_strings_are_printed_as_go_prints_them),
 	};
 
