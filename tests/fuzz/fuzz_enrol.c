@@ -6,9 +6,11 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "sync/enrol/identity.h"
+#include "sync/enrol/key_claim.h"
 #include "sync/enrol/list.h"
 #include "sync/enrol/message.h"
 
+#include <openssl/sha.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -102,11 +104,25 @@ static void token_of_message(struct bytes bytes)
 	fuzz_must(token.expires_s == back.expires_s && token.address_count == back.address_count);
 	for (size_t i = 0; i < token.address_count; i++)
 		fuzz_must(!strcmp(token.addresses[i], back.addresses[i]));
+	fuzz_must(token.name_from == back.name_from);
 	must_print(&back);
 	buffer_fini(&again);
 }
 
 /* --- messages --------------------------------------------------------------------------------- */
+
+/* The key that the endorsements name has signed nothing, and no site has joined this hub. */
+static void must_not_endorse(const struct enrol_request *request)
+{
+	struct wire wire = wire_of(request->endorsements);
+	uint8_t former[KEY_FINGERPRINT_BYTES] = {0};
+	struct bytes named;
+
+	if (wire_take_bytes(&wire, SIZE_MAX, &named))
+		SHA256(named.data, named.size, former);
+	fuzz_must(!endorsement_holds(request->endorsements, request->csr, former));
+	fuzz_must(!key_claim_is_replaced(hub, request->endorsements));
+}
 
 static void request_of(struct bytes bytes)
 {
@@ -124,6 +140,8 @@ static void request_of(struct bytes bytes)
 		fuzz_must(bytes_equal(request.name, back.name));
 		fuzz_must(bytes_equal(request.csr, back.csr));
 		fuzz_must(bytes_equal(request.proof, back.proof));
+		fuzz_must(bytes_equal(request.endorsements, back.endorsements));
+		must_not_endorse(&request);
 	}
 	buffer_fini(&again);
 	buffer_fini(&answer);

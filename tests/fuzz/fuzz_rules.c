@@ -9,12 +9,15 @@
 
 #include "sync/codec/value.h"
 #include "sync/rules/internal.h"
+#include "sync/rules/local_rules.h"
+#include "sync/rules/warnings.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define TEXT_MAX (64 * KIB)
 #define ROWS_MAX 6
+#define WARNINGS_MAX 33 /* The last one says that there are more. */
 
 int LLVMFuzzerInitialize(int *arg_count, char ***args)
 {
@@ -72,6 +75,31 @@ static void check_table(const struct rules *rules, struct bytes extra_key)
 		fuzz_must(rules_explain(rules, key, &text) && text.size > 0);
 		buffer_fini(&text);
 	}
+}
+
+static void count_warning(void *context, const char *text)
+{
+	int *count = context;
+
+	++*count;
+	fuzz_must(text[0] && *count <= WARNINGS_MAX);
+}
+
+/* The hub searches a summary that a site has sent, so any bytes may follow the true one. */
+static void check_summary(const struct rules *rules, struct bytes extra)
+{
+	struct buffer summary = BUFFER_INIT(TEXT_MAX * 8);
+	struct local_rule line;
+
+	fuzz_must(local_rules_write(rules, &summary) && buffer_append(&summary, extra));
+	for (size_t i = 0; i < KEYS; i++) {
+		const struct bytes key = bytes_of_string(keys[i]), registry = rules_registry(rules);
+
+		if (key.size > registry.size && !memcmp(key.data, registry.data, registry.size) &&
+		    local_rules_find(rules, buffer_bytes(&summary), key, &line))
+			fuzz_must(!bytes_equal(line.flow, BYTES_LITERAL("both")));
+	}
+	buffer_fini(&summary);
 }
 
 static bool same_hash(const struct rules *a, const struct rules *b)
@@ -139,6 +167,8 @@ static void fuzz_bytes_as_file(struct fuzz_input *input)
 	if (!parse(yaml, &rules))
 		return;
 	check_table(rules, key);
+	check_summary(rules, key);
+	rules_warn(rules, NULL, count_warning, &(int){0});
 	fuzz_must(parse(yaml, &again));
 	fuzz_must(same_hash(rules, again));
 	rules_free(rules);

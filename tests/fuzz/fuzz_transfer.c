@@ -2,8 +2,9 @@
 /* Segmented messages between sites.  A real sender and a real receiver are connected by a link that
  * loses, repeats, changes and invents segments and acknowledgments, and that reconnects.
  *
- * Invariants: both sides send only valid messages, and transfers do not nest.  Whatever happened
- * before, a new and faultless connection delivers exactly the message that was sent. */
+ * Invariants: both sides send only valid messages, and transfers do not nest.  A message that was
+ * changed on the link is never delivered.  Whatever happened before, a new and faultless connection
+ * delivers exactly the message that was sent. */
 #include "tests/fuzz/fuzz.h"
 
 #include "sync/engine/resync/asking.h"
@@ -25,6 +26,11 @@ struct scene {
 	struct endpoint sender, receiver;
 	struct buffer text;	 /* of the next message */
 	struct buffer completed; /* the text of the last message that was reassembled */
+	struct {
+		uint64_t digest;
+		size_t text_bytes; /* The text only grows. */
+	} originals[STEPS_MAX + 1];
+	size_t original_count;
 };
 
 static struct delta_context *deltas;
@@ -93,6 +99,19 @@ static void side_fini(struct endpoint *side)
 	chunk_cache_fini(&side->chunks);
 }
 
+static void check_original(const struct scene *scene, uint64_t digest,
+			   const struct message *message)
+{
+	for (size_t i = 0; i < scene->original_count; i++) {
+		const struct bytes text =
+			bytes_of(buffer_bytes(&scene->text).data, scene->originals[i].text_bytes);
+
+		if (scene->originals[i].digest == digest)
+			fuzz_must(message->kind == MESSAGE_GATED &&
+				  bytes_equal(message->as.gated.why, text));
+	}
+}
+
 static void receive(struct scene *scene, const struct message *message)
 {
 	struct inbound *whole = NULL;
@@ -104,6 +123,7 @@ static void receive(struct scene *scene, const struct message *message)
 	if (!whole)
 		return;
 	fuzz_must(whole->message.kind != MESSAGE_SEGMENT);
+	check_original(scene, message->as.segment.whole_digest, &whole->message);
 	scene->completed.size = 0;
 	if (whole->message.kind == MESSAGE_GATED)
 		fuzz_must(buffer_append(&scene->completed, whole->message.as.gated.why));
@@ -134,6 +154,8 @@ static bool send_text(struct scene *scene, unsigned lane)
 	bool is_sent;
 
 	fuzz_must(!message_encode(&message, &encoded));
+	scene->originals[scene->original_count].digest = value_digest(buffer_bytes(&encoded));
+	scene->originals[scene->original_count++].text_bytes = scene->text.size;
 	is_sent = send_bytes(scene, lane, buffer_bytes(&encoded));
 	buffer_fini(&encoded);
 	return is_sent;
@@ -144,6 +166,7 @@ static bool send_text(struct scene *scene, unsigned lane)
 /* Each bit of the next byte selects a field. */
 static void change_segment(struct segment *segment, struct fuzz_input *input)
 {
+	static uint8_t changed[MESSAGE_TEXT_BYTES_MAX];
 	unsigned bits = fuzz_byte(input);
 
 	segment->lane ^= bits & 1 ? fuzz_byte(input) : 0;
@@ -153,6 +176,11 @@ static void change_segment(struct segment *segment, struct fuzz_input *input)
 	segment->reused = bits & 16 ? fuzz_bytes(input, 31) : segment->reused;
 	segment->data = bits & 32 ? fuzz_bytes(input, 255) : segment->data;
 	segment->is_delta ^= (bits & 64) != 0;
+	if (bits & 128 && segment->data.size && segment->data.size <= sizeof(changed)) {
+		memcpy(changed, segment->data.data, segment->data.size);
+		changed[segment->data.size - 1] ^= 1;
+		segment->data.data = changed;
+	}
 }
 
 static void change_ack(struct segment_ack *ack, struct fuzz_input *input)

@@ -38,7 +38,7 @@ options_of() {
 	[ -f "tests/fuzz/dict/$1" ] && printf '%s\n' "-dict=tests/fuzz/dict/$1"
 	case $1 in
 	h2 | server) echo -max_len=8192 ;;
-	snapshot | open) echo -max_len=512 ;;
+	snapshot | open | repair) echo -max_len=512 ;;
 	*) echo -max_len=4096 ;;
 	esac
 }
