@@ -4,13 +4,14 @@
 
 Use it to try a change, or to estimate more nodes. `make test-shop ONLY=wear` measures the real k3s.
 The script reports the bytes that the server passes to the kernel. As root, it also reports those that reach a separate
-ext4 disk. The program is kedge or an etcd. With --pair, each member has its own disk.
+ext4 disk. The program is kedge or an etcd. With --pair, each member has its own disk and its own API server.
 
-The load renews four leader leases every 2 s. The API server's lease, its endpoint heartbeat and the lease of each node
+The load renews four leader leases every 2 s. Each API server's lease, its endpoint heartbeat and the lease of each node
 follow every 10 s. The status of each node and a compaction follow every 5 minutes. --speed distorts the result, because
 the journal of ext4 and deferred writes depend on real time."""
 import argparse
 import contextlib
+import functools
 import heapq
 import json
 import os
@@ -94,13 +95,15 @@ class Cluster:
 	def __init__(self, client, options, write_back):
 		self.client, self.writes = client, 0
 		self.due = [(1.7, 60 if options.no_elections else 2, self.object("leases/kube-system/k3s", 400)),
-			(1, 10, self.object("leases/kube-system/apiserver-x", 600)), (3, 10, self.endpoint), (299, 300, self.compact),
-			(5.3, disk_writes.WRITE_BACK_S, write_back)]
+			(299, 300, self.compact), (5.3, disk_writes.WRITE_BACK_S, write_back)]
 		if not options.no_elections:
 			self.due += [(number * 0.4 + 0.3, 2, self.object(f"leases/kube-system/{name}", size))
 				for number, (name, size) in enumerate(ELECTIONS.items())]
-		if options.peer_leases:
-			self.due.append((3.2, 10, lambda: self.endpoint(b"peerserverleases/apiserver-x")))
+		for server in range(1 + options.pair):
+			self.due += [(1 + 3 * server, 10, self.object(f"leases/kube-system/apiserver-{server}", 600)),
+				(3 + 3 * server, 10, functools.partial(self.endpoint, b"masterleases/10.0.0.%d" % server))]
+			if options.peer_leases:
+				self.due.append((3.2 + 3 * server, 10, functools.partial(self.endpoint, b"peerserverleases/%d" % server)))
 		for node in range(options.nodes):
 			self.due += [(node % 10, 10, self.object(f"leases/kube-node-lease/node-{node}", 480)),
 				(node % 300, 300, self.object(f"minions/node-{node}", 7000))]
@@ -123,7 +126,7 @@ class Cluster:
 			self.put(f"/registry/{name}".encode(), value.encode() + b"\n")
 		return write
 
-	def endpoint(self, name=b"masterleases/10.0.0.1"):
+	def endpoint(self, name):
 		lease = int(time.time_ns())
 		self.writes += 1
 		self.client.call(LEASE + "LeaseGrant", field(1, 15) + field(2, lease))
