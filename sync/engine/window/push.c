@@ -170,7 +170,8 @@ static bool is_waiting(const struct engine_peer *peer, const struct push *push)
  * their revisions can wait for what comes after them. */
 static bool is_passed_over(const struct cutting *cutting)
 {
-	return !cutting->window.entry_count && cutting->to < cut_head(cutting->engine) &&
+	return !cutting->window.entry_count &&
+	       (cutting->to < cut_head(cutting->engine) || heartbeat_delay_skips_echo(cutting)) &&
 	       cutting->to - cutting->from <= EMPTY_WINDOW_REVISIONS;
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_rules.c - what travels, and what a change of that does to what is there. */
+#include "sync/engine/internal.h"
 #include "sync/rules/gates.h"
 #include "tests/unit/engine/engine_rig.h"
 #include "tests/unit/sync/random.h"
@@ -706,6 +707,42 @@ static void begin_with_waiting_heartbeat(struct engine_rig *rig)
 	pass_second(rig);
 }
 
+/* Returns the number of windows that come back while a key is written every 10 s for 2 minutes. */
+static uint64_t count_echoes(const char *key, bool is_mirror)
+{
+	struct peer_status before, after;
+	struct engine_rig rig;
+	char text[32];
+
+	rig_new(&rig, 2, true);
+	rig.sites[0].engine->config.one_change = is_mirror;
+	rig_connect(&rig, 0, 1);
+	rig_settle(&rig);
+	rig_put(&rig.sites[1], OTHER, "first");
+	rig_settle(&rig);
+	engine_peer_status(rig.links[0].peer, &before);
+	for (int write = 0; write < 12; write++) {
+		snprintf(text, sizeof(text), "%d", write);
+		rig.now_ms += 9000;
+		rig_put(&rig.sites[1], key, text);
+		pass_second(&rig);
+		assert_string_equal(rig_get(&rig.sites[0], key), text);
+		assert_both_in_sync(&rig);
+	}
+	engine_peer_status(rig.links[0].peer, &after);
+	rig_expect_equal_vectors(&rig);
+	rig_free(&rig);
+	return after.windows_sent - before.windows_sent;
+}
+
+static void test_heartbeats_are_echoed_once_a_minute(void **state)
+{
+	(void)state;
+	assert_int_equal(count_echoes(LEASE, false), 2);
+	assert_int_equal(count_echoes(LEASE, true), 12);
+	assert_int_equal(count_echoes(OTHER, false), 12);
+}
+
 static void test_a_write_that_never_replicates_is_no_lag(void **state)
 {
 	struct engine_rig rig;
@@ -917,6 +954,7 @@ int main(void)
 		cmocka_unit_test(test_a_restored_site_is_told_its_own),
 		cmocka_unit_test(test_excepted_types_are_not_shown_elsewhere),
 		cmocka_unit_test(test_heartbeats_alone_travel_every_ten_seconds),
+		cmocka_unit_test(test_heartbeats_are_echoed_once_a_minute),
 		cmocka_unit_test(test_a_write_that_never_replicates_is_no_lag),
 		cmocka_unit_test(test_an_acknowledgment_does_not_announce_a_waiting_heartbeat),
 		cmocka_unit_test(test_another_key_takes_heartbeats_along),
