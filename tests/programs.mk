@@ -65,7 +65,7 @@ $(filter $(OUT)/tests/unit/inspect/%,$(ENGINE_TESTS)): $(OUT)/tests/unit/inspect
 $(ENGINE_TESTS): %: %.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $(filter %.o,$^) $(OUT)/libkedge.a $(LIBS) -lcmocka
 
-LINK_TESTS := $(OUT)/tests/unit/link/test_link $(OUT)/tests/unit/link/test_link_bad
+LINK_TESTS := $(addprefix $(OUT)/tests/unit/link/,test_link test_link_bad test_link_polls)
 $(LINK_TESTS): $(OUT)/tests/unit/link/link_rig.o
 $(LINK_TESTS): %: %.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $(filter %.o,$^) $(OUT)/libkedge.a $(LIBS) -lcmocka

@@ -4,6 +4,7 @@
 #include "sync/link/channel.h"
 #include "sync/link/libgrpc.h"
 #include "sync/link/outgoing_call.h"
+#include "sync/link/peer.h"
 
 #include <grpc/support/alloc.h>
 #include <stdio.h>
@@ -14,6 +15,23 @@
 /* No hub has this method.  The answer UNIMPLEMENTED proves that the route works. */
 #define CHECK_METHOD "/kedge.sync.Link/CheckRoute"
 #define POLL_MS 100 /* between checks of is_over */
+#define KEPT_MS_MAX 600000 /* a new connection then checks DNS and the hub's certificate again */
+
+struct hub_channel {
+	grpc_channel *grpc; /* NULL: closed */
+	struct channel_sockets *sockets;
+};
+
+struct kept_route {
+	struct route route;
+	struct hub_channel channel; /* opened by the poll after the hub's offer */
+	int64_t opened_ms;
+	int64_t used_ms;
+	char ca[];
+};
+
+/* A thread takes the route out for as long as it uses it. */
+static _Atomic(struct kept_route *) idle_route;
 
 struct hub_call {
 	const char *method;
@@ -28,6 +46,7 @@ struct hub_call {
 	struct route route;
 	grpc_status_code status;
 	bool is_revoked;
+	bool may_keep;
 	struct route_failure failure;
 };
 
@@ -63,6 +82,9 @@ static void take_result(struct hub_call *call, struct outgoing_call *out, grpc_c
 {
 	char *details = grpc_slice_to_c_string(out->details);
 
+	call->may_keep = false;
+	for (size_t i = 0; i < out->initial.count; i++)
+		call->may_keep |= !grpc_slice_str_cmp(out->initial.metadata[i].key, LINK_KEPT_KEY);
 	call->status = out->status;
 	call->is_revoked = route_is_revoked(out->status, details);
 	if (out->status == GRPC_STATUS_DEADLINE_EXCEEDED) {
@@ -77,21 +99,38 @@ static void take_result(struct hub_call *call, struct outgoing_call *out, grpc_c
 	gpr_free(details);
 }
 
-static void attempt(struct hub_call *call, gpr_timespec deadline)
+static struct hub_channel open_channel(const struct hub_call *call, const char *policy_name)
 {
-	/* This policy connects to all addresses of the name at once.  The default policy would
-	 * spend the whole deadline on a first address that does not respond. */
-	const grpc_arg policy = TEXT_ARG(GRPC_ARG_LB_POLICY_NAME, "round_robin");
+	const grpc_arg args[] = {
+		TEXT_ARG(GRPC_ARG_LB_POLICY_NAME, policy_name),
+		INT_ARG(GRPC_ARG_HTTP2_BDP_PROBE, 0), /* It would add a ping to each call. */
+	};
 	const struct channel_config config = {.route = &call->route,
 					      .sockets = channel_sockets_open(),
 					      .ca = call->ca,
 					      .certificate = call->certificate,
 					      .key = call->key,
 					      .timeout_ms = call->wait_ms,
-					      .args = &policy,
-					      .arg_count = 1};
+					      .args = args,
+					      .arg_count = sizeof(args) / sizeof(*args)};
+
+	libgrpc_start();
+	return (struct hub_channel){channel_open(&config), config.sockets};
+}
+
+static void close_channel(struct hub_channel *channel)
+{
+	if (!channel->grpc)
+		return;
+	channel_sockets_close(channel->sockets);
+	grpc_channel_destroy(channel->grpc);
+	grpc_shutdown();
+	channel->grpc = NULL;
+}
+
+static void call_on(struct hub_call *call, grpc_channel *channel, gpr_timespec deadline)
+{
 	grpc_completion_queue *queue = grpc_completion_queue_create_for_pluck(NULL);
-	grpc_channel *channel = channel_open(&config);
 	struct outgoing_call out;
 
 	call->failure = (struct route_failure){.step = ROUTE_NONE};
@@ -99,10 +138,18 @@ static void attempt(struct hub_call *call, gpr_timespec deadline)
 	ask(call, &out, queue);
 	take_result(call, &out, channel);
 	outgoing_call_fini(&out);
-	channel_sockets_close(config.sockets);
-	grpc_channel_destroy(channel);
 	grpc_completion_queue_shutdown(queue);
 	grpc_completion_queue_destroy(queue);
+}
+
+static void attempt(struct hub_call *call, gpr_timespec deadline)
+{
+	/* This policy connects to all addresses of the name at once.  The default policy would
+	 * spend the whole deadline on a first address that does not respond. */
+	struct hub_channel channel = open_channel(call, "round_robin");
+
+	call_on(call, channel.grpc, deadline);
+	close_channel(&channel);
 }
 
 /* The second attempt counts only if it gets past the TLS handshake. */
@@ -135,6 +182,22 @@ static void run(struct hub_call *call, const char *address)
 	route_fini(&call->route);
 }
 
+static enum err error_of(const struct hub_call *call, const char *address,
+			 char problem[ENROL_PROBLEM_BYTES])
+{
+	if (call->status == GRPC_STATUS_OK)
+		return ERR_OK;
+	snprintf(problem, ENROL_PROBLEM_BYTES, "hub %.100s: %.400s", address, call->failure.text);
+	if (call->is_revoked)
+		return ERR_MEMBER_NOT_FOUND;
+	if (call->failure.is_untrusted)
+		return ERR_STORAGE;
+	return call->status == GRPC_STATUS_UNAVAILABLE ||
+			       call->status == GRPC_STATUS_DEADLINE_EXCEEDED
+		       ? ERR_TIMEOUT
+		       : ERR_STORAGE;
+}
+
 enum err join_call(const char *address, struct bytes ca_pem, struct bytes request,
 		   struct buffer *answer, char problem[ENROL_PROBLEM_BYTES])
 {
@@ -157,18 +220,95 @@ enum err join_call_within(int64_t wait_ms, const atomic_bool *is_over, const cha
 		return fault(ERR_NOMEM, "a call to the hub");
 	run(&call, address);
 	free(ca);
-	if (call.status == GRPC_STATUS_OK)
-		return ERR_OK;
-	snprintf(problem, ENROL_PROBLEM_BYTES, "hub %.100s: %.400s", address, call.failure.text);
-	if (call.is_revoked)
-		return ERR_MEMBER_NOT_FOUND;
-	if (call.failure.is_untrusted)
-		return ERR_STORAGE;
-	return call.status == GRPC_STATUS_UNAVAILABLE ||
-			       call.status == GRPC_STATUS_DEADLINE_EXCEEDED
-		       ? ERR_TIMEOUT
-		       : ERR_STORAGE;
+	return error_of(&call, address, problem);
 }
+
+/* --- the connection that is kept for polls ---------------------------------------------------- */
+
+static void kept_free(struct kept_route *kept)
+{
+	if (!kept)
+		return;
+	close_channel(&kept->channel);
+	route_fini(&kept->route);
+	free(kept);
+}
+
+void join_call_close_kept(void)
+{
+	kept_free(atomic_exchange(&idle_route, NULL));
+}
+
+static void keep_route(const struct witness_call *witness, const struct route *proven)
+{
+	size_t ca_bytes = strlen(witness->ca) + 1;
+	struct kept_route *kept = calloc(1, sizeof(*kept) + ca_bytes);
+	struct route_failure ignored;
+
+	if (kept && route_init(&kept->route, witness->address, &ignored)) {
+		memcpy(kept->route.server_name, proven->server_name, sizeof(proven->server_name));
+		memcpy(kept->ca, witness->ca, ca_bytes);
+		kept->used_ms = witness->now_ms;
+		kept = atomic_exchange(&idle_route, kept);
+	}
+	kept_free(kept);
+}
+
+/* The polls of a metered site are further apart than the hub waits. */
+static bool is_usable(const struct kept_route *kept, const struct witness_call *witness)
+{
+	return kept && (kept->channel.grpc || witness->is_poll) &&
+	       witness->now_ms - kept->used_ms < LINK_STRANGER_MS &&
+	       !strcmp(kept->route.address, witness->address) && !strcmp(kept->ca, witness->ca);
+}
+
+static bool call_on_kept(const struct witness_call *witness, const struct hub_call *original)
+{
+	struct kept_route *kept = atomic_exchange(&idle_route, NULL);
+	struct hub_call call = *original;
+
+	if (!is_usable(kept, witness)) {
+		kept_free(kept);
+		return false;
+	}
+	call.route = kept->route;
+	if (witness->is_poll && witness->now_ms - kept->opened_ms >= KEPT_MS_MAX)
+		close_channel(&kept->channel);
+	if (!kept->channel.grpc) {
+		/* This policy has one connection, and does not reconnect between calls. */
+		kept->channel = open_channel(&call, "pick_first");
+		kept->opened_ms = witness->now_ms;
+	}
+	call_on(&call, kept->channel.grpc, outgoing_call_deadline(call.wait_ms));
+	route_fini(&call.route);
+	channel_sockets_sample(kept->channel.sockets); /* counts the traffic */
+	kept->used_ms = witness->now_ms;
+	if (call.status == GRPC_STATUS_OK && call.may_keep)
+		kept = atomic_exchange(&idle_route, kept);
+	kept_free(kept);
+	return call.status == GRPC_STATUS_OK;
+}
+
+enum err join_call_witness(const struct witness_call *witness, struct buffer *answer,
+			   char problem[ENROL_PROBLEM_BYTES])
+{
+	struct hub_call call = {.method = ENROL_METHOD,
+				.ca = witness->ca,
+				.wait_ms = witness->wait_ms,
+				.request = witness->request,
+				.answer = answer};
+
+	if (witness->is_poll && call_on_kept(witness, &call))
+		return ERR_OK;
+	run(&call, witness->address);
+	if (witness->is_poll && call.may_keep)
+		keep_route(witness, &call.route);
+	if (!witness->is_poll && call.status != GRPC_STATUS_OK && call_on_kept(witness, &call))
+		return ERR_OK;
+	return error_of(&call, witness->address, problem);
+}
+
+/* --- reports and route checks ----------------------------------------------------------------- */
 
 enum report_outcome join_call_report(const struct report_call *report, struct buffer *answer,
 				     char problem[ENROL_PROBLEM_BYTES])

@@ -23,6 +23,22 @@ enum err join_call_within(int64_t wait_ms, const atomic_bool *is_over, const cha
 			  struct bytes ca_pem, struct bytes request, struct buffer *answer,
 			  char problem[ENROL_PROBLEM_BYTES]);
 
+struct witness_call {
+	const char *address;
+	const char *ca;
+	struct bytes request; /* may be sent twice */
+	int64_t wait_ms;      /* for each of the two attempts */
+	int64_t now_ms;	      /* monotonic */
+	bool is_poll;
+};
+
+/* Like join_call_within(), but the process keeps one connection for polls if the hub offers that.
+ * A poll tries that connection first.  Any other request tries it second, so a vote does not wait
+ * for a dead connection, and still succeeds wherever polls do. */
+enum err join_call_witness(const struct witness_call *witness, struct buffer *answer,
+			   char problem[ENROL_PROBLEM_BYTES]);
+void join_call_close_kept(void);
+
 /* The outcome that promises most comes first. */
 enum report_outcome {
 	REPORT_SENT,

@@ -142,8 +142,18 @@ static bool append_claim(const char *data_dir, struct buffer *request)
 	return buffer_append(request, bytes_of(packed, size));
 }
 
+static bool is_poll(struct bytes question)
+{
+	Kedge__Pair__WitnessQuestion *message =
+		kedge__pair__witness_question__unpack(NULL, question.size, question.data);
+	bool is_look = message && message->kind == KEDGE__PAIR__WITNESS_QUESTION__KIND__LOOK;
+
+	kedge__pair__witness_question__free_unpacked(message, NULL);
+	return is_look;
+}
+
 /* A failover waits for the answer, so each request tries only one of the fallbacks, in turn. */
-static enum err call_hub(const struct address_book *book, const char *ca, struct bytes request,
+static enum err call_hub(const struct address_book *book, struct witness_call *call,
 			 struct buffer *answer, char problem[SYNC_PROBLEM_BYTES])
 {
 	static atomic_size_t turn;
@@ -151,14 +161,18 @@ static enum err call_hub(const struct address_book *book, const char *ca, struct
 	char ignored[ENROL_PROBLEM_BYTES];
 	enum err e = ERR_TIMEOUT;
 
-	for (size_t i = 0; e && i < book->preferred_count; i++)
-		e = join_call_within(WAIT_MS, NULL, book->all.at[i], bytes_of_string(ca), request,
-				     answer, problem);
+	/* Only the address that a vote tries first gets a connection that stays open. */
+	call->address = book->all.at[0];
+	if (book->preferred_count)
+		e = join_call_witness(call, answer, problem);
+	for (size_t i = 1; e && i < book->preferred_count; i++)
+		e = join_call_within(WAIT_MS, NULL, book->all.at[i], bytes_of_string(call->ca),
+				     call->request, answer, problem);
 	if (!e || !fallback_count)
 		return e;
 	e = join_call_within(WAIT_MS, NULL,
 			     book->all.at[book->preferred_count + turn % fallback_count],
-			     bytes_of_string(ca), request, answer, ignored);
+			     bytes_of_string(call->ca), call->request, answer, ignored);
 	if (e)
 		turn++;
 	return e;
@@ -171,22 +185,25 @@ bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question
 	struct enrol_credentials pem = {0};
 	struct enrol_identity identity = {.hub_count = 0};
 	struct enrol_self *self = NULL;
+	struct witness_call call = {
+		.wait_ms = WAIT_MS, .now_ms = daemon_now_ms(), .is_poll = is_poll(question)};
 	struct address_book book;
 	enum err e = enrol_self_open(data_dir, &self, problem);
 
 	if (!e && !self)
 		e = daemon_say(problem, "cannot use the hub as the witness: this member has not"
 					" joined a hub. Run `kedge join -` first");
+	if (!e &&
+	    !(enrol_self_credentials(self, &pem) && buffer_append(&request, BYTES_LITERAL(MARK)) &&
+	      buffer_append(&request, bytes_of(&pair, sizeof(pair))) &&
+	      buffer_append(&request, question) && append_claim(data_dir, &request)))
+		e = daemon_say(problem, "out of memory");
 	if (!e) {
 		enrol_self_identity(self, &identity);
 		address_book_load(data_dir, &identity, &book);
-		e = enrol_self_credentials(self, &pem) &&
-				    buffer_append(&request, BYTES_LITERAL(MARK)) &&
-				    buffer_append(&request, bytes_of(&pair, sizeof(pair))) &&
-				    buffer_append(&request, question) &&
-				    append_claim(data_dir, &request)
-			    ? call_hub(&book, pem.ca, buffer_bytes(&request), answer, problem)
-			    : daemon_say(problem, "out of memory");
+		call.ca = pem.ca;
+		call.request = buffer_bytes(&request);
+		e = call_hub(&book, &call, answer, problem);
 	}
 	enrol_credentials_fini(&pem);
 	buffer_fini(&request);

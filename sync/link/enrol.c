@@ -63,6 +63,7 @@ static void on_answer(struct loop_task *task)
 
 	if (reply->verdict == LINK_ACCEPTED && !reply->is_settled) {
 		reply->is_settled = true;
+		port_offer_to_keep(reply->links, reply->call);
 		call_reply(reply->call, &reply->text);
 	} else {
 		snprintf(text, sizeof(text), "%.*s", (int)bytes.size, (const char *)bytes.data);

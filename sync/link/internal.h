@@ -191,6 +191,8 @@ struct port {
 
 /* Before io runs. */
 enum err port_open(struct links *links, char problem[LINK_PROBLEM_BYTES]);
+/* Before the reply to an anonymous call: lets a pair's member poll again on this connection. */
+void port_offer_to_keep(struct links *links, struct call *call);
 void port_free(struct links *links); /* when io has ended */
 
 /* Exchange */

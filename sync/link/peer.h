@@ -12,6 +12,7 @@
 struct x509_st;
 
 #define LINK_PROTOCOL_KEY "kedge-link-protocol" /* of the header that says it */
+#define LINK_KEPT_KEY "kedge-link-kept" /* a response header: the connection may be used again */
 
 /* Whose a certificate is, or the verified one of a dialled call; false where it names nobody. */
 bool peer_of_certificate(struct x509_st *certificate, struct link_peer *ret_peer);

@@ -58,6 +58,19 @@ static uint32_t strangers_max(void)
 	return most > STRANGERS_MIN ? (uint32_t)most : STRANGERS_MIN;
 }
 
+/* The connection stays unauthenticated, so it gives way to newcomers.  Only its timeout restarts,
+ * and that timeout makes pings unnecessary. */
+void port_offer_to_keep(struct links *links, struct call *call)
+{
+	if (call_peer(call).certificate ||
+	    atomic_load(&links->counters.strangers) > strangers_max() / 2)
+		return;
+	call_vouch(call, true);
+	call_vouch(call, false);
+	call_set_keepalive(call, LINK_STRANGER_MS + LINK_PING_AFTER_MS, LINK_PING_WAIT_MS);
+	call_greet(call, LINK_KEPT_KEY, "1");
+}
+
 static void on_strangers(void *context, uint64_t count, uint64_t closed)
 {
 	struct links *links = context;

@@ -6,6 +6,7 @@
 #include "shim/store/files/datadir.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
+#include "sync/host/join_call.h"
 #include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/etcd/state.h"
 #include "sync/hub/hub.h"
@@ -195,6 +196,7 @@ enum err hub_witness_new(struct program *program)
 
 void hub_witness_free(struct hub_witness *witness)
 {
+	join_call_close_kept();
 	if (!witness)
 		return;
 	votes_free(witness->votes);

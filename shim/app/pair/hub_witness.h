@@ -15,7 +15,8 @@
 
 /* Call it before sync_daemon_start().  It does nothing if this server is not a hub. */
 enum err hub_witness_new(struct program *program);
-void hub_witness_free(struct hub_witness *witness); /* after sync's loop has ended */
+/* Call it after sync's loop has ended.  It also closes a member's connection to its hub. */
+void hub_witness_free(struct hub_witness *witness);
 
 /* A witness_route_fn; context is the program. */
 bool hub_witness_ask(void *context, struct bytes question, struct buffer *answer, char *problem);

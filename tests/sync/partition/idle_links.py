@@ -5,7 +5,7 @@
 Each scenario has its own network namespace, in which nftables counts the IP bytes of the hub's port. A client imitates
 the writes of an idle k3s; tests/kube/k3s/traffic.py measures the real k3s.
 
-  MINUTES=10        The length of a measurement.
+  MINUTES=10        The length of a measurement, at least 2.
   HUB=etcd          The hub stores its sites in etcd. ETCD_BIN is a directory with that program.
   HUB_KEDGE=PATH    Another release for the hub. The limits on traffic do not apply then.
 
@@ -173,8 +173,13 @@ def pair(site, mode):
     a, b = site.create(hub=hub)
     eventually("the hub becomes the witness", lambda: a.command("pair", "set", "--witness", "hub").returncode == 0)
     time.sleep(65)
-    daily = measure(site, a)
+    totals = []  # one for every 10 s
+    daily = measure(site, a, lambda: totals.append(carried()))
     require("a metered pair uses at most 3 MB a day", daily <= 3 or mode != "metered" or OTHER_HUB)
+    # On a busy machine, polls time out and are repeated on new connections.
+    quietest = min(after - before for before, after in zip(totals, totals[6:])) * 1440 / 1e6
+    require(f"the quietest minute has no handshake: {quietest:.1f} MB a day",
+            quietest <= (15 if hub.store is hub else 18) or OTHER_HUB)
     if hub.store is hub:
         hub.stop()
         shutil.rmtree(hub.directory / "witness")
