@@ -8,6 +8,7 @@ cd "$(dirname "$0")/.." || exit 1
 . tests/lib/suites.sh
 
 suite ci .ci/run
+suite bench env QUICK=1 AGAINST=etcd make bench
 suite deploy make test-deploy
 suite libraries make test-libraries
 suite grpc_client bash -c 'make -j"$(nproc)" && exec tests/libraries/grpc_client.py build/kedge'
