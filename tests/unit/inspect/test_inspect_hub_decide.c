@@ -29,17 +29,24 @@ static void count_audit(void *context, const struct held_decision *decision)
 	audited[((struct rig_site *)context)->number]++;
 }
 
-static bool spy(struct rig_link *link, struct bytes bytes)
+static enum message_kind kind_of(struct bytes bytes)
 {
 	struct message message;
 	struct arena arena;
 
 	arena_init(&arena, MESSAGE_ARENA_BYTES_MAX);
 	assert_int_equal(message_decode(bytes, &arena, &message), ERR_OK);
-	reports += message.kind == MESSAGE_HELD_REPORT;
 	message_fini(&message);
 	arena_fini(&arena);
-	return loses_outcomes && link->to == hub && message.kind == MESSAGE_HELD_DECISION;
+	return message.kind;
+}
+
+static bool spy(struct rig_link *link, struct bytes bytes)
+{
+	enum message_kind kind = kind_of(bytes);
+
+	reports += kind == MESSAGE_HELD_REPORT;
+	return loses_outcomes && link->to == hub && kind == MESSAGE_HELD_DECISION;
 }
 
 static void pass_seconds(unsigned seconds)
@@ -238,6 +245,35 @@ static void test_a_later_change_to_the_key_outdates_a_decision(void **state)
 	end();
 }
 
+/* The site checks the set, and receives a change before its writer has applied the first page. */
+static bool change_the_last_key(struct rig_link *link, struct bytes bytes)
+{
+	if (kind_of(bytes) != MESSAGE_HELD_DECISION)
+		return false;
+	rig.spy = spy;
+	rig.is_slow = true;
+	rig_deliver(link, bytes);
+	rig_put(hub, numbered(399), OBJECT(DELETING));
+	while (rig_pass(&rig))
+		;
+	rig.is_slow = false;
+	return true;
+}
+
+static void test_a_key_that_changes_during_a_decision_stays_held(void **state)
+{
+	(void)state;
+	start("gates: {}");
+	hold_mass_deletion();
+	rig.spy = change_the_last_key;
+	decide("approve");
+	pass_seconds(10);
+	expect_outcome(0, HELD_OUTDATED, 298);
+	assert_false(is_deleting(site, numbered(399)));
+	expect_counts(BERLIN, 0, 0, 1);
+	end();
+}
+
 static void test_an_interrupted_decision_continues(void **state)
 {
 	(void)state;
@@ -362,6 +398,7 @@ int main(void)
 		cmocka_unit_test(test_reports_are_bounded_in_size_and_rate),
 		cmocka_unit_test(test_a_decision_leaves_later_deletions_held),
 		cmocka_unit_test(test_a_later_change_to_the_key_outdates_a_decision),
+		cmocka_unit_test(test_a_key_that_changes_during_a_decision_stays_held),
 		cmocka_unit_test(test_an_interrupted_decision_continues),
 		cmocka_unit_test(test_a_repeated_decision_is_applied_once),
 		cmocka_unit_test(test_a_waiting_decision_can_be_replaced),

@@ -449,6 +449,39 @@ static void so_does_a_member_with_data_to_save(void **state)
 	assert_true(election.facts.diverged && !election.facts.fork);
 }
 
+/* An in-sync member at revision 10 reaches neither its peer nor the witness for a long time. */
+static struct election election_isolated(int member, bool is_available)
+{
+	struct election_action action;
+	struct election election;
+
+	election_init(&election, member, &(struct election_facts){.epoch = 3, .in_sync = true}, 10);
+	election_set_available(&election, is_available);
+	for (int i = 0; i < 1000; i++) {
+		while (election_step(&election, &action))
+			if (action.request_vote)
+				election_vote_result(&election, VOTE_UNANSWERED, 4);
+		election_timer_fired(&election);
+	}
+	return election;
+}
+
+static void only_the_policy_allows_leading_without_a_quorum(void **state)
+{
+	(void)state;
+	assert_int_equal(election_isolated(0, false).role, PAIR_WAITING);
+	assert_int_equal(election_isolated(0, true).role, PAIR_DEGRADED);
+}
+
+static void two_unfenced_leaders_use_different_revisions(void **state)
+{
+	int64_t first = election_isolated(0, true).facts.floor;
+
+	(void)state;
+	assert_true(first >= 10 + JUMP_REVISIONS);
+	assert_true(election_isolated(1, true).facts.floor >= first + JUMP_REVISIONS);
+}
+
 /* An older release wrote to the database of an in-sync member, and the peer leads. */
 static struct election election_with_foreign_rows(enum pair_role role, int64_t head)
 {
@@ -624,6 +657,8 @@ int main(void)
 		cmocka_unit_test(a_switchover_waits_for_a_state_in_transit),
 		cmocka_unit_test(a_member_that_is_behind_leads_if_peer_and_witness_are_unreachable),
 		cmocka_unit_test(so_does_a_member_with_data_to_save),
+		cmocka_unit_test(only_the_policy_allows_leading_without_a_quorum),
+		cmocka_unit_test(two_unfenced_leaders_use_different_revisions),
 		cmocka_unit_test(foreign_writes_are_saved),
 		cmocka_unit_test(the_member_that_is_behind_yields),
 		cmocka_unit_test(nothing_is_wrong_on_long_walks),

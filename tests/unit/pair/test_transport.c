@@ -358,6 +358,13 @@ static void until_problem(struct member *member, const char *text)
 	rig_until(has_problem, &(struct expected_problem){member, text}, text);
 }
 
+static bool is_unknown_or_linked(void *context)
+{
+	const struct member *member = context;
+
+	return is_unknown(context) || atomic_load(&member->links);
+}
+
 static void test_a_wrong_key_is_refused_in_words(void **state)
 {
 	struct scene *scene = *state;
@@ -368,6 +375,8 @@ static void test_a_wrong_key_is_refused_in_words(void **state)
 	pair_keys_make(&others);
 	memcpy(others.fingerprint[1], scene->keys.fingerprint[1], KEY_FINGERPRINT_BYTES);
 	member_start(&scene->members[0], &others, 0, 0, &scene->cables[0].port, 1);
+	rig_until(is_unknown_or_linked, &scene->members[0], "the caller gets no answer");
+	assert_int_equal(atomic_load(&scene->members[0].links), 0);
 	rig_until(are_silent, scene, "the box that left was not noticed");
 	until_problem(&scene->members[1], "certificate");
 	assert_int_equal(atomic_load(&scene->members[0].links), 0);
@@ -404,24 +413,24 @@ static void test_another_version_is_refused_in_words(void **state)
 	assert_int_equal(atomic_load(&scene->members[0].links), 0);
 }
 
-static bool is_refused(void *context)
+static bool is_refused_or_linked(void *context)
 {
 	const struct member *twin = context;
 
-	return atomic_load(&twin->twins[1]);
+	return atomic_load(&twin->twins[1]) || atomic_load(&twin->links);
 }
 
 /* A disk was copied as an image, and both machines run. */
 static void test_a_clone_does_not_displace_the_original(void **state)
 {
 	struct scene *scene = *state;
-	struct member twin = {0};
+	static struct member twin; /* Its thread outlives a failed assertion. */
 	unsigned links;
 
 	rig_until(are_linked, scene, "no session");
 	links = atomic_load(&scene->members[1].links);
 	member_start(&twin, &scene->keys, 0, 0, &scene->port, 1);
-	rig_until(is_refused, &twin, "two machines are one box");
+	rig_until(is_refused_or_linked, &twin, "two machines are one box");
 	assert_int_equal(atomic_load(&twin.links), 0);
 	assert_int_equal(atomic_load(&scene->members[1].links), links);
 	assert_true(atomic_load(&scene->members[1].twins[0]) > 0);

@@ -259,6 +259,22 @@ static void test_an_older_copy_in_place_of_the_database_is_noticed(void **state)
 	assert_settled(scene, scene->rig.dir, start);
 }
 
+static void test_a_second_rollback_to_the_same_copy_repeats_no_revision(void **state)
+{
+	struct scene *scene = *state;
+
+	put(scene, 5);
+	close_scene(scene);
+	rig_copy_file(scene->rig.dir, scene->other, DB);
+	open_scene(scene);
+	put(scene, 1);
+	close_scene(scene);
+	for (int i = 1; i <= 2; i++) {
+		rig_copy_file(scene->other, scene->rig.dir, DB);
+		assert_true(start_in(scene, scene->rig.dir).head > i * BUMP);
+	}
+}
+
 static void test_an_empty_store_where_one_was_is_noticed(void **state)
 {
 	struct scene *scene = *state;
@@ -481,6 +497,7 @@ int main(void)
 		T(test_a_wal_that_was_removed_after_a_kill_is_noticed),
 		T(test_no_commit_is_too_new_to_be_missed),
 		T(test_an_older_copy_in_place_of_the_database_is_noticed),
+		T(test_a_second_rollback_to_the_same_copy_repeats_no_revision),
 		T(test_an_empty_store_where_one_was_is_noticed),
 		T(test_the_database_of_another_store_is_noticed),
 		T(test_an_older_copy_rolls_nothing_back),

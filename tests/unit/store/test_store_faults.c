@@ -187,6 +187,36 @@ static void test_a_failing_commit_stops_the_store(void **state)
 	assert_int_equal(rig_put(rig, "a", "2"), 3);
 }
 
+static int refuse_commit(void *context)
+{
+	(void)context;
+	return 1;
+}
+
+static enum err refuse_commits(struct apply *apply, void *context)
+{
+	const struct rig *rig = context;
+
+	(void)apply;
+	sqlite3_commit_hook(rig->store->writer->conn.db, refuse_commit, NULL);
+	return ERR_OK;
+}
+
+/* In the previous test, the transaction already fails before its COMMIT statement. */
+static void test_an_error_of_the_commit_statement_stops_the_store(void **state)
+{
+	struct rig *rig = *state;
+	struct op hook = {.kind = OP_APPLY, .in.apply = {refuse_commits, rig}};
+	struct op put = {.kind = OP_PUT, .in.put = {.key = BYTES_LITERAL("a")}};
+
+	rig_down(rig);
+	rig->config.listener.on_fault = on_fault;
+	rig_reopen(rig);
+	(void)rig_do(rig, &hook);
+	assert_int_equal(rig_do(rig, &put), ERR_STOPPED);
+	assert_int_equal(store_head(rig->store), 1);
+}
+
 /* --- damaged rows ---------------------------------------------------------------------------- */
 
 static void damage(struct rig *rig, const char *sql)
@@ -328,6 +358,7 @@ int main(void)
 		TEST(test_a_full_disk_takes_back_the_whole_batch),
 		TEST(test_a_batch_is_undone_in_order),
 		TEST(test_a_failing_commit_stops_the_store),
+		TEST(test_an_error_of_the_commit_statement_stops_the_store),
 		TEST(test_a_damaged_value_is_not_handed_out),
 		TEST(test_a_damaged_header_keeps_the_server_from_starting),
 		TEST(test_a_row_in_another_place_is_noticed),
