@@ -136,9 +136,7 @@ $(SLOWDISK): $(SLOWDISK).o
 .PHONY: fuzz-programs
 fuzz-programs: $(FUZZERS)
 
-# For tests/fuzz/planted.sh, which compiles one file with a planted bug.
-.PHONY: fuzz-compile fuzz-libraries
+# For tests/tidy/miscompiled.sh.
+.PHONY: fuzz-compile
 fuzz-compile:
 	@echo $(COMPILE_QUIETLY)
-fuzz-libraries:
-	@echo $(KEDGE_LDFLAGS) $(LDFLAGS) $(LIBS)
