@@ -12,7 +12,7 @@ SELECTOR = "tests/mistakes/select_test"
 def execute(command):
     done = subprocess.run(command, capture_output=True, text=True, errors="replace")
     if done.returncode:
-        raise Failed(f"does not build:\n{done.stderr}")
+        raise Failed(f"does not build:\n{done.stderr[-2000:]}")
     return done.stdout
 
 
@@ -25,7 +25,7 @@ class Variant:
 
     def __init__(self, name, programs, sources, jobs):
         self.out = f"build/{name}"
-        make = ["make", "--no-print-directory", "SAN=", "DEBUG=", "FUZZ=1" if name == "fuzz" else "FUZZ="]
+        make = ["make", "--no-print-directory", "FUZZ=1" if name == "fuzz" else "FUZZ="]
         make += [f"{self.out}/{target}" for target in (*programs, f"{SELECTOR}.o")]
         execute([*make, f"-j{jobs}"])
         recipes = execute([*make, "--dry-run", *(f"--what-if={source}" for source in sources)])
