@@ -2,15 +2,18 @@
 #include "sync/host/pair_role.h"
 
 #include "shim/base/log.h"
+#include "shim/base/replace_file.h"
 #include "sync/host/internal.h"
 #include "sync/ledger/identity.h"
 
 #include <assert.h>
 #include <dirent.h>
+#include <errno.h>
 #include <stdio.h>
 
 #define AGAIN_MS 10 /* an engine ends with the writer's next group */
 #define LISTEN_RETRY_MS 1000
+#define FORGET_RETRY_MS 1000
 
 /* --- stopping the engines --------------------------------------------------------------------- */
 
@@ -64,14 +67,20 @@ static enum err forget(const struct sync_daemon *daemon)
 
 	snprintf(path, sizeof(path), "%s/sync", daemon->data_dir);
 	folder = opendir(path);
-	while (!e && folder && (entry = readdir(folder))) {
-		const char *name = entry->d_name;
+	if (!folder && errno == ENOENT)
+		return ERR_OK;
+	while (!e && folder && (errno = 0, entry = readdir(folder))) {
+		const char *name = entry->d_type == DT_DIR ? "" : entry->d_name;
 
 		if (!strcmp(name, "witness"))
 			e = watermark_change(daemon->data_dir, NULL, watermark_forget);
 		else if (!strncmp(name, "witness.", 8))
 			e = watermark_change(daemon->data_dir, name + 8, watermark_forget);
 	}
+	/* An earlier attempt may have removed a file and then failed to sync. */
+	if (!e && (!folder || errno || !directory_sync(path)))
+		e = fault(ERR_STORAGE, "cannot remove the watermarks in %s: %s", path,
+			  strerror(errno));
 	if (folder)
 		closedir(folder);
 	return e;
@@ -158,9 +167,22 @@ static void lead(struct sync_daemon *daemon)
 	links_kick(daemon->links);
 }
 
-/* Stops the engines if this member has followed or may have diverged.  Returns false if they are
- * still stopping. */
-static bool stop_outdated_engines(struct sync_daemon *daemon)
+/* An engine may have written a watermark since sync_daemon_doubt().  False: it may remain. */
+static bool forget_again(struct sync_daemon *daemon)
+{
+	struct pair_duty *leading = &daemon->leading;
+
+	if (!take_flag(daemon, &leading->has_doubt) || !forget(daemon))
+		return true;
+	pthread_mutex_lock(&daemon->lock);
+	leading->has_doubt = !leading->has_followed;
+	pthread_mutex_unlock(&daemon->lock);
+	return false;
+}
+
+/* Stops the engines if this member has followed or may have diverged.  Returns 0, or the
+ * milliseconds until the next attempt. */
+static uint64_t stop_outdated_engines(struct sync_daemon *daemon)
 {
 	struct pair_duty *leading = &daemon->leading;
 	bool must_end;
@@ -170,28 +192,26 @@ static bool stop_outdated_engines(struct sync_daemon *daemon)
 	leading->turn = leading->next_turn;
 	pthread_mutex_unlock(&daemon->lock);
 	if (!must_end)
-		return true;
+		return 0;
 	if (!daemon->hub && !end_all(daemon)) /* a hub restarts its process instead */
-		return false;
+		return AGAIN_MS;
 	if (take_flag(daemon, &leading->has_followed))
 		yield(daemon);
-	/* The engine may have written a watermark since. */
-	if (take_flag(daemon, &leading->has_doubt))
-		forget(daemon);
-	return true;
+	return forget_again(daemon) ? 0 : FORGET_RETRY_MS;
 }
 
 static void look(struct sync_daemon *daemon)
 {
+	uint64_t wait_ms;
+
 	if (daemon->is_stopping)
 		return;
-	if (!stop_outdated_engines(daemon)) {
-		loop_timer_start(daemon->loop, &daemon->leading.again, AGAIN_MS, 0);
-		return;
-	}
+	wait_ms = stop_outdated_engines(daemon);
+	if (wait_ms)
+		loop_timer_start(daemon->loop, &daemon->leading.again, wait_ms, 0);
 	if (atomic_load(&daemon->leading.part) != SYNC_LEADS)
 		daemon_close_links(daemon, PAIR_DUTY_ELSEWHERE);
-	else
+	else if (!wait_ms)
 		lead(daemon);
 }
 

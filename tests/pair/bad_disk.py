@@ -16,7 +16,7 @@ import time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import Skipped, eventually, happens, require, soon  # noqa: E402
-from machines import Member, becomes_healthy, in_namespaces, is_healthy, run_all  # noqa: E402
+from machines import TWIN, Ledger, Member, becomes_healthy, in_namespaces, is_healthy, run_all, start_hub  # noqa: E402
 
 FOREVER = "delay_enter=600s"
 SENDING = "sending a full copy"
@@ -212,7 +212,29 @@ def starts_keep_failing(site):
     require("the delay doubles, and ends after a good run", logged(server, "delay-ms") == [1000, 2000])
 
 
+@in_namespaces
+def watermark_is_read_only(site):
+    """A member that led without a vote and kept its watermark would assign the same dots as its peer."""
+    hub, ledger = start_hub(site), Ledger()
+    a, b = site.create(hub=hub, policy="available", witness=True)
+    directory = b.directory / "sync"
+    eventually("the follower has a watermark", (directory / "witness.shop").exists)
+    site.lead(a)
+    subprocess.run(["mount", "--bind", "-o", "ro", directory, directory], check=True)
+    site.witness.kill()
+    a.kill()
+    eventually("the member stops", lambda: not b.is_running())
+    require("it says why", b.process.returncode == 1 and "other member: cannot remove" in b.log.read_text())
+    subprocess.run(["umount", directory], check=True)
+    before = len(b.log.read_text())
+    b.start()
+    eventually("the member leads", lambda: b.role() == "leads alone")
+    ledger.write(b, 1)
+    ledger.check(hub, TWIN)
+    soon("it has a new incarnation", lambda: "started a new incarnation" in b.log.read_text()[before:])
+
+
 QUICK = "stuck:leader:writer stuck:leader:network slow_commit copy_has_no_room slow_start starts_keep_failing".split()
 LONG = """stuck:follower:writer stuck:follower:network stuck:leader:pair stuck:follower:pair copy_fails
-          copy_is_interrupted copy_survives_stall commits_keep_failing""".split()
+          copy_is_interrupted copy_survives_stall commits_keep_failing watermark_is_read_only""".split()
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK))

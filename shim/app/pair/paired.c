@@ -11,6 +11,7 @@
 #include "shim/app/pair/sync_position.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
+#include "shim/base/plain.h"
 #include "shim/base/small_file.h"
 #include "shim/pair/forward/forward.h"
 #include "shim/pair/forward/pair_member.h"
@@ -203,12 +204,17 @@ static bool on_role(void *context, enum pair_role role, uint64_t epoch, bool unf
 	return parts[role] == SYNC_LEADS;
 }
 
+/* With a watermark, both members would assign the same dots.  The promotion is stored when this
+ * function returns, so the process ends here as it would in a crash. */
 static void on_unfenced(void *context)
 {
 	struct program *program = context;
 
-	if (program->sync)
-		sync_daemon_doubt(program->sync);
+	if (!program->sync || !sync_daemon_doubt(program->sync))
+		return;
+	/* The log's thread would not have time to write this. */
+	plain_line(stderr, "kedge: cannot take over from the other member: %s", fault_last());
+	_exit(EXIT_FAILED);
 }
 
 static enum err before_replace(void *context, char problem[PAIR_PROBLEM_BYTES])
