@@ -147,6 +147,34 @@ def small_disk(site):
     nightly.run()
 
 
+def unreadable_order(site, disk=None):
+    server, nightly = disk or with_data(site)
+    good = nightly.run()
+    (server.directory / "kedge.db.corrupt-1").mkdir()
+    nightly.run()
+    order = nightly.directory / ".kedge-order"
+    readable = order.rename(site.directory / "order")
+    order.mkdir()
+    for _ in range(7):
+        before = nightly.files()
+        done = server.command(*nightly.words)
+        require("the protected snapshot remains", good.exists())
+        require("a new snapshot is saved", nightly.files() - before)
+    require("the fault is reported", done.returncode == 1 and str(order) in done.stderr)
+    require("the number is bounded", len(nightly.files()) <= 2 * 2 + 3)
+    order.rmdir()
+    readable.rename(order)
+    nightly.run()
+    require("the rotation resumes", good.name in nightly.report["protected"] and len(nightly.files()) <= 4)
+
+
+@in_namespaces
+def unreadable_order_on_small_disk(site):
+    disk = on_small_disk(site, 32)
+    leave_free(site, 12)
+    unreadable_order(site, disk)
+
+
 def hub_from_backup(site):
     hub, shop = hub_and_site(site)
     ledger, nightly = Ledger(), Nightly(hub)
@@ -167,5 +195,5 @@ def hub_from_backup(site):
 
 
 SCENARIOS = """lost_directory damage:kedge.loss damage:kedge.db.corrupt-12 damage:kedge.db.damaged many_losses
-    last_snapshot_is_corrupt small_disk hub_from_backup""".split()
+    last_snapshot_is_corrupt small_disk unreadable_order unreadable_order_on_small_disk hub_from_backup""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

@@ -105,9 +105,12 @@ static bool free_space(struct snapshot_rotation *rotation, const struct save_spa
 		return true;
 	end = snapshot_series_last_intact(series, series->count - 1);
 	missing = bytes_to_free(series, end, space, new_bytes);
-	for (size_t i = 0; i < end && missing > 0;) {
+	for (size_t skipped = 0; skipped < end && missing > 0;) {
+		/* The oldest snapshots are the most likely to have been protected. */
+		size_t i = series->is_order_unreadable ? end - 1 - skipped : skipped;
+
 		if (series->list[i].is_protected) {
-			i++;
+			skipped++;
 			continue;
 		}
 		if (!rotation->is_dry_run)
@@ -151,7 +154,7 @@ bool snapshot_rotation_begin(struct snapshot_rotation *rotation, int64_t extra_b
 bool snapshot_rotation_finish(struct snapshot_rotation *rotation, struct out *out)
 {
 	struct snapshot_series *series = &rotation->series;
-	size_t old_count;
+	size_t old_count, spared = 0;
 	bool ok = true;
 
 	if (!rotation->is_dry_run) /* The server may have replaced its database meanwhile. */
@@ -160,9 +163,11 @@ bool snapshot_rotation_finish(struct snapshot_rotation *rotation, struct out *ou
 			    rotation->cluster_id);
 	old_count = series->count - MIN(series->count, (size_t)rotation->keep);
 	snapshot_series_limit_protected(series, old_count);
-	for (size_t i = old_count; ok && i-- > 0;)
+	if (series->is_order_unreadable) /* The file lists at most this many. */
+		spared = (size_t)rotation->keep + SNAPSHOTS_PROTECTED_MAX;
+	for (size_t i = old_count; ok && i-- > spared;)
 		ok = series->list[i].is_protected || delete_snapshot(rotation, i);
-	if (!rotation->is_dry_run)
+	if (!rotation->is_dry_run && !series->is_order_unreadable)
 		snapshot_series_write(series);
 	out_json(out, rotation->is_dry_run ? "would-delete" : "deleted",
 		 json_incref(rotation->deleted));
@@ -171,7 +176,7 @@ bool snapshot_rotation_finish(struct snapshot_rotation *rotation, struct out *ou
 		if (series->list[i].is_protected)
 			out_bytes(out, NULL, bytes_of_string(series->list[i].name));
 	out_end(out);
-	return ok;
+	return ok && !series->is_order_unreadable;
 }
 
 void snapshot_rotation_fini(struct snapshot_rotation *rotation)

@@ -3,6 +3,7 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/loss_note.h"
+#include "shim/base/plain.h"
 #include "shim/base/small_file.h"
 #include "shim/snapshot/local_snapshots.h"
 #include "shim/snapshot/save.h"
@@ -44,8 +45,14 @@ static void read_order(struct snapshot_series *series)
 	size_t latest = 0;
 
 	snprintf(path, sizeof(path), "%s/" ORDER_NAME, series->directory);
-	if (small_file_read(path, order, sizeof(order)) < 0)
+	if (small_file_read(path, order, sizeof(order)) < 0 && errno != ENOENT) {
+		plain_line(stderr,
+			   "kedge: cannot read %s: %s. If this persists, copy the old snapshots"
+			   " that you need, and delete this file",
+			   path, strerror(errno));
+		series->is_order_unreadable = true;
 		order[0] = 0;
+	}
 	for (size_t i = 0; i < series->count; i++) {
 		struct series_entry *entry = &series->list[i];
 		char *line = strstr(order, entry->name);

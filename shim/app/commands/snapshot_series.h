@@ -34,6 +34,7 @@ struct snapshot_series {
 	const char *directory;
 	struct series_entry *list; /* the oldest first */
 	size_t count;
+	bool is_order_unreadable; /* any snapshot may have been protected */
 };
 
 /* A missing directory is empty.  False: errno has the cause. */
