@@ -21,6 +21,10 @@ ask() { # PATH JSON: through the unix socket
 	curl -sf -m 20 --unix-socket socket ${token:+-H "Authorization: $token"} "http://localhost/v3/$1" -d "$2" >answer
 }
 login() { token= && ask auth/authenticate "{\"name\":\"root\",\"password\":\"$1\"}" && token=$(jq -r .token answer); }
+login_fails() { # USER ERROR
+	curl -s -m 20 --unix-socket socket http://localhost/v3/auth/authenticate -d "{\"name\":\"$1\"}" >said
+	says "$2" said
+}
 read_with_certificate() { # a gRPC Range of the key "a", because a certificate names no user in JSON requests
 	printf '\0\0\0\0\3\n\1a' | curl -s -m 20 --http2 --cacert tls/ca.crt --cert tls/client.crt --key tls/client.key \
 		-H 'content-type: application/grpc' --data-binary @- -D headers -o answer "$url/etcdserverpb.KV/Range"
@@ -60,6 +64,8 @@ ok "a snapshot needs no user" "$kedge" snapshot save snapshot --data-dir data >s
 login lost
 ask auth/user/add '{"name":"client","options":{"no_password":true}}'
 ok "a user without permissions resolves nothing" state_is critical
+ok "it cannot log in with an empty password" login_fails client 'no password user'
+ok "nor can an unknown user" login_fails nobody 'invalid user ID'
 ask auth/user/grant '{"user":"client","role":"root"}'
 ok "the remedy lets the certificate in" read_with_certificate
 ok "and ends the report" state_is ok

@@ -50,6 +50,20 @@ static void test_a_joining_member_keeps_its_database(void **state)
 	}
 }
 
+/* A crash between the renames leaves the WAL under the previous number. */
+static void test_a_crash_of_a_joining_member_loses_no_file(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_FILES | FAIL_FOREVER); failing_next();) {
+		database_write("kedge.db", "old");
+		text_write(COPY_NAME, "new");
+		if (FAILING(snapshot_install(".", true, problem)))
+			assert_int_equal(snapshot_install(".", true, problem), ERR_OK);
+		assert_true(is_replaced() && text_is("kedge.db.left-1-wal", "old"));
+		assert_true(text_is("kedge.db.left-1", "old") || text_is("kedge.db.left-2", "old"));
+	}
+}
+
 static void test_the_copy_of_the_leader_never_gets_the_old_wal(void **state)
 {
 	(void)state;
@@ -119,6 +133,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		failing_test(test_a_joining_member_keeps_its_database),
+		failing_test(test_a_crash_of_a_joining_member_loses_no_file),
 		failing_test(test_the_copy_of_the_leader_never_gets_the_old_wal),
 		failing_test(test_a_corrupt_database_is_set_aside_as_a_whole),
 		failing_test(test_a_manual_repair_keeps_the_database_of_the_previous_one),
