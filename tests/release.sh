@@ -9,6 +9,8 @@ cd "$(dirname "$0")/.." || exit 1
 
 suite ci .ci/run
 suite bench env QUICK=1 AGAINST=etcd make bench
+suite mistakes tests/mistakes/run.py --without fuzz
+suite mistakes_fuzz tests/mistakes/run.py fuzz
 suite deploy make test-deploy
 suite libraries make test-libraries
 suite grpc_client bash -c 'make -j"$(nproc)" && exec tests/libraries/grpc_client.py build/kedge'

@@ -79,6 +79,7 @@ part setup tests/cli/setup_command.py
 part self_install tests/cli/self_install.py
 part k3s_upkeep tests/cli/k3s_upkeep.py
 part makefile tests/deploy/makefile.sh
+part mistake_table tests/mistakes/run.py --check
 part runners tests/tidy/runners.sh
 part blocking_files tests/cli/hangs.py
 part launchers tests/cli/launchers.py
