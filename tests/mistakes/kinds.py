@@ -80,8 +80,9 @@ class FuzzTarget(Test):
 
     def command(self, program, work, fuzz_s):
         os.mkdir(f"{work}/corpus")
+        # The default status after a crash is 77, which other tests use for "skipped".
         return [program, f"-max_total_time={fuzz_s}" if fuzz_s else "-runs=0", "-seed=1", "-max_len=4096",
-                "-timeout=60", f"-artifact_prefix={work}/", f"{work}/corpus", self.corpus]
+                "-timeout=60", "-error_exitcode=1", f"-artifact_prefix={work}/", f"{work}/corpus", self.corpus]
 
 
 def test_of(mistake):
