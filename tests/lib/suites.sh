@@ -22,7 +22,7 @@ last_attempt() { tail -n 1 "$records/$1" 2>/dev/null; }
 # suite NAME COMMAND... : a suite does not inherit the variables that would select among its own tests.
 suite() {
 	local name=$1 was_at_commit='' earlier='' result count
-	is_at_commit && was_at_commit=1 && earlier=$(last_attempt "$name")
+	[ "${LIST_PARTS:-}" != 1 ] && is_at_commit && was_at_commit=1 && earlier=$(last_attempt "$name")
 	read -r result count _ <<<"$earlier"
 	if [ "$result" = passed ]; then
 		known+=("$name")
