@@ -159,12 +159,21 @@ static enum err stage_batch(struct apply *apply, struct received_batch *received
 	return e || !batch->n_changes ? e : take_revision(apply);
 }
 
+/* A follower refuses a row without a key, and the head is the base of this member's jump. */
+static bool is_valid(const Kedge__Stream__PairMergeBatch *batch)
+{
+	for (size_t i = 0; i < batch->n_changes; i++)
+		if (!batch->changes[i]->key.len)
+			return false;
+	return batch->head <= REV_MAIN_MAX;
+}
+
 enum err divergence_stage_add(struct apply *apply, struct received_batch *received,
 			      bool *ret_has_more)
 {
 	Kedge__Stream__PairMergeBatch header = KEDGE__STREAM__PAIR_MERGE_BATCH__INIT, *old;
 	bool has_more_records;
-	enum err e = get_header(apply, &old);
+	enum err e = is_valid(received->batch) ? get_header(apply, &old) : ERR_MALFORMED;
 
 	if (e)
 		return e;
