@@ -4,6 +4,7 @@
 #include "shim/app/doctor/limit_check.h"
 #include "shim/app/machine/host_settings.h"
 #include "shim/app/machine/k3s.h"
+#include "shim/app/setup/virtual_ip.h"
 #include "shim/base/plain.h"
 #include "shim/output/out.h"
 
@@ -131,6 +132,9 @@ bool site_options_load(const struct setup *setup, const json_t *of_token, bool i
 		return setup_fail("the options in %s are not those of this release (%s). Upgrade "
 				  "kedge on this machine",
 				  of_token ? "the token" : SITE_OPTIONS_FILE, error.text);
+	if ((unsigned)options->vrrp_id > VRRP_ID_MAX)
+		return setup_fail("the VRRP ID in %s is not between 1 and %u",
+				  of_token ? "the token" : SITE_OPTIONS_FILE, VRRP_ID_MAX);
 	if (options->pod_access && !strcmp(options->pod_access, "off"))
 		options->pod_access = NULL;
 	if (!options->pod_access && invocation_has(setup->call, "--pod-access-namespaces"))
