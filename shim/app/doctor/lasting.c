@@ -21,7 +21,7 @@ static bool has_lasted(const struct lasting *lasting, const struct finding *find
 	entry = json_object_get(lasting->since, key);
 	(void)json_unpack((json_t *)(entry ? entry : json_object_get(lasting->previous, key)),
 			  "[Ib]", &since_s, &is_reported);
-	is_reported |= lasting->now_s - since_s >= finding->grace_s;
+	is_reported |= since_s <= lasting->now_s - finding->grace_s;
 	json_object_set_new(
 		lasting->since, key,
 		json_pack("[Ibb]", since_s, is_reported, finding->grace_s > GRACE_RESTART_S));
