@@ -90,7 +90,8 @@ $(OUT)/tests/bench/machine: $(MACHINE_PARTS:%=$(OUT)/tests/bench/%.o) $(OUT)/lib
 FUZZ_HELP := $(patsubst %.c,$(OUT)/%.o,$(filter-out tests/fuzz/fuzz_%,$(wildcard tests/fuzz/*.c)))
 $(OUT)/tests/fuzz/fuzz_%: $(OUT)/tests/fuzz/fuzz_%.o $(FUZZ_HELP) $(HARNESS) $(OUT)/libkedge.a
 	@echo "  LINK  $@"
-	@$(LINK) -fsanitize=fuzzer -o $@ $^ $(LIBS)
+	@$(LINK) -fsanitize=fuzzer -o $@ $^ $(LIBS) \
+		$$(sed -nE 's/^WRAP\w*\((\w+),.*/-Wl,--wrap=\1/p' tests/fuzz/fuzz_$*.c)
 
 $(HUB_TESTS): %: %.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS)

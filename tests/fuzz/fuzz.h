@@ -84,7 +84,7 @@ struct bytes fuzz_range_end(struct fuzz_input *input);
 /* Errors and warnings of the code under test are expected here, and many: they go nowhere. */
 void fuzz_quiet(void);
 
-/* A new empty folder in memory where there is such a thing; removed by fuzz_folder_remove(). */
+/* A new empty folder in $TMPDIR, or else in memory if possible; removed by fuzz_folder_remove(). */
 #define FUZZ_PATH_BYTES 128
 void fuzz_folder_make(char path[FUZZ_PATH_BYTES]);
 void fuzz_folder_empty(const char *path);

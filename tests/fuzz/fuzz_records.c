@@ -11,6 +11,8 @@
 #include "shim/base/plain.h"
 #include "shim/base/utf8.h"
 #include "shim/pair/membership/reconfigure_internal.h"
+#include "shim/pair/record.h"
+#include "shim/store/wait_mark.h"
 #include "sync/fleet/edit/address_pool.h"
 #include "sync/fleet/helm/helm_release.h"
 #include "sync/fleet/helm/hook_log.h"
@@ -22,10 +24,13 @@
 #include "sync/fleet/objects/member.h"
 #include "sync/fleet/records/lineage.h"
 #include "sync/fleet/records/placement.h"
+#include "sync/fleet/records/revision.h"
 #include "sync/fleet/records/trail.h"
 #include "sync/host/held_summary.h"
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/recovery_record.h"
+#include "sync/ledger/row_meta.h"
+#include "sync/ledger/withdrawn.h"
 #include "sync/object/document.h"
 #include "sync/query/object_health.h"
 #include "sync/rules/api_carrier.h"
@@ -348,6 +353,67 @@ static void check_pair_settings(struct bytes value)
 	fuzz_must(memchr(message.witness.address, 0, sizeof(message.witness.address)));
 }
 
+/* The file pair/state with its history, which is also the payload of a pair's token. */
+static void check_member(struct bytes value)
+{
+	struct buffer first = BUFFER_INIT(MIB), second = first;
+	struct member_record member;
+	uint32_t version;
+
+	if (member_record_decode(value, &member, &version))
+		return;
+	fuzz_must(member.index <= 1 && !member_record_encode(&member, &first));
+	fuzz_must(!member_record_decode(buffer_bytes(&first), &member, &version));
+	fuzz_must(!member_record_encode(&member, &second));
+	fuzz_must(bytes_equal(buffer_bytes(&first), buffer_bytes(&second)));
+	buffer_fini(&first);
+	buffer_fini(&second);
+}
+
+/* The quick test that lets compaction drop a row agrees with the decoder. */
+static void check_row_meta(struct bytes value)
+{
+	const bool is_spent = row_meta_is_spent(value);
+	struct row_meta meta;
+
+	if (value.size && !row_meta_decode(value, &work.arena, &meta))
+		fuzz_must(is_spent == (!meta.state.size && !meta.claim_count && !meta.overlaid));
+}
+
+/* An owner lies within the record. */
+static void check_withdrawn(struct bytes value)
+{
+	struct wire wire = wire_of(value);
+	struct protection taken;
+
+	while (withdrawn_take(&wire, &taken))
+		fuzz_must(taken.owner.uid.data + taken.owner.uid.size <= value.data + value.size);
+}
+
+static void check_wait_mark(struct bytes value)
+{
+	const struct wait_mark mark = wait_mark_decode(value);
+	uint8_t room[WAIT_MARK_BYTES];
+
+	if (mark.causes)
+		fuzz_must(!memcmp(wait_mark_encode(mark, room).data, value.data, sizeof(room)));
+}
+
+static void check_revision(struct bytes value)
+{
+	struct fleet_revision *revision = revision_decode(value), *again;
+
+	if (!revision)
+		return;
+	again = revision_decode(revision_encode(&work, revision));
+	fuzz_must(again && !strcmp(revision->name, again->name));
+	fuzz_must(revision->content == again->content);
+	for (size_t i = 0; i < revision->count; i++)
+		fuzz_must(revision_find(again, revision->objects[i].key));
+	free(revision);
+	free(again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const struct fuzz_parser parsers[] = {
@@ -367,6 +433,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		{"intact", .of_bytes = check_intact},
 		{"audit", .of_bytes = check_audit},
 		{"settings", .of_bytes = check_pair_settings},
+		{"member", .of_bytes = check_member},
+		{"row", .of_bytes = check_row_meta},
+		{"withdrawn", .of_bytes = check_withdrawn},
+		{"wait", .of_bytes = check_wait_mark},
+		{"revision", .of_bytes = check_revision},
 		{0},
 	};
 

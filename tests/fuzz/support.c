@@ -45,9 +45,11 @@ void fuzz_quiet(void)
 
 void fuzz_folder_make(char path[FUZZ_PATH_BYTES])
 {
-	const char *base = access("/dev/shm", W_OK) ? getenv("TMPDIR") : "/dev/shm";
+	const char *base = getenv("TMPDIR");
 
-	snprintf(path, FUZZ_PATH_BYTES, "%s/kedge-fuzz-XXXXXX", base ? base : "/tmp");
+	if (!base)
+		base = access("/dev/shm", W_OK) ? "/tmp" : "/dev/shm";
+	snprintf(path, FUZZ_PATH_BYTES, "%s/kedge-fuzz-XXXXXX", base);
 	fuzz_must(mkdtemp(path));
 }
 

@@ -1,0 +1,406 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parsers of set-up tokens, of other programs' output, and of local files (see parsers.h).
+ *
+ * No program runs: each one prints the input.  Files are opened in a temporary directory, whatever
+ * their paths.  Each function states its invariants. */
+#include "tests/fuzz/parsers.h"
+
+#include "shim/app/commands/snapshot_series.h"
+#include "shim/app/config/config_internal.h"
+#include "shim/app/doctor/lasting.h"
+#include "shim/app/doctor/verdict.h"
+#include "shim/app/machine/bounded.h"
+#include "shim/app/machine/systemctl.h"
+#include "shim/app/machine/upgrade_source.h"
+#include "shim/app/runtime/crash_loop.h"
+#include "shim/app/runtime/recorded_findings.h"
+#include "shim/app/setup/k3s_config.h"
+#include "shim/app/setup/k3s_token.h"
+#include "shim/app/setup/pair_changes.h"
+#include "shim/app/setup/pair_steps.h"
+#include "shim/app/setup/vrrp_listener.h"
+#include "shim/app/upgrade/host.h"
+#include "shim/app/upgrade/packages.h"
+#include "shim/app/upgrade/status.h"
+#include "shim/base/clock.h"
+#include "shim/base/pasted.h"
+#include "shim/base/utf8.h"
+#include "shim/repair/repair_log.h"
+#include "shim/store/files/set_aside.h"
+
+#include <arpa/inet.h>
+#include <fcntl.h>
+
+/* The public functions around these parsers need an API server, or the identity of a site. */
+#include "shim/app/twin/apiserver_audit.c" /* NOLINT(bugprone-suspicious-include) */
+#include "sync/enrol/site_keys.c"	   /* NOLINT(bugprone-suspicious-include) */
+
+#define NOW_S 1000000
+
+static char root[FUZZ_PATH_BYTES];
+static const char *program_output = "";
+static bool has_reason; /* setup_fail() was called */
+static char audit_detail[FIELD_BYTES];
+static EVP_PKEY *site_key;
+
+static void remove_root(void)
+{
+	fuzz_folder_remove(root);
+}
+
+int LLVMFuzzerInitialize(int *arg_count, char ***args)
+{
+	(void)arg_count, (void)args;
+	fuzz_quiet();
+	fuzz_folder_make(root);
+	atexit(remove_root);
+	site_key = key_make();
+	return 0;
+}
+
+/* --- the simulated machine -------------------------------------------------------------------- */
+
+static const char *in_root(const char *path, char moved[PATH_MAX])
+{
+	const char *slash = strrchr(path, '/');
+
+	snprintf(moved, PATH_MAX, "%s/%s", root, slash ? slash + 1 : path);
+	return strcmp(path, root) ? moved : root;
+}
+
+WRAP(open, int, const char *path, int flags, ...)
+{
+	char moved[PATH_MAX];
+
+	return __real_open(in_root(path, moved), flags, 0600);
+}
+
+WRAP(host_file_read, bool, const char *path, char text[HOST_FILE_BYTES])
+{
+	char moved[PATH_MAX];
+
+	return __real_host_file_read(in_root(path, moved), text);
+}
+
+WRAP(access, int, const char *path, int mode)
+{
+	return strcmp(path, "/run/systemd/system") ? __real_access(path, mode) : 0;
+}
+
+WRAP(bounded_command, int, int seconds, const char *const *words, struct buffer *out)
+{
+	(void)seconds, (void)words;
+	return !buffer_append(out, bytes_of_string(program_output));
+}
+
+WRAP(upgrade_spawn, bool, struct upgrade_child *child, const char *const *words)
+{
+	(void)words;
+	snprintf(child->output, sizeof(child->output), "%s", program_output);
+	return true;
+}
+
+/* Only the system's network settings follow those of kedge in the configuration of apt. */
+WRAP(upgrade_write_file, bool, const char *path, struct bytes contents, mode_t mode,
+     char why[UPGRADE_TEXT_BYTES])
+{
+	bool is_copied = false;
+
+	(void)path, (void)mode;
+	while (contents.size) {
+		struct bytes line = slice_cut(&contents, '\n');
+
+		fuzz_must(!is_copied ||
+			  !strncasecmp((const char *)line.data, "Acquire::http", 13) ||
+			  !strncasecmp((const char *)line.data, "Acquire::ForceIP", 16));
+		is_copied |= slice_skip(&line, "Acquire::Retries");
+	}
+	fuzz_must(is_copied);
+	why[0] = 0;
+	return true;
+}
+
+WRAP(setup_fail, bool, const char *format, ...)
+{
+	has_reason = format[0];
+	return false;
+}
+
+WRAP(audit_put, void, const struct audit_entry *entry)
+{
+	fuzz_must(entry->verb[0]);
+	snprintf(audit_detail, sizeof(audit_detail), "%s", entry->detail);
+}
+
+/* These steps of the plan examine the machine's network, cluster and datastore. */
+#define WRAP_STEP(name, ...) \
+	WRAP(name, bool, __VA_ARGS__) \
+	{ \
+		return setup && plan; \
+	}
+WRAP_STEP(k3s_config_plan, const struct setup *setup, struct machine_plan *plan)
+WRAP_STEP(pair_steps_load, const struct setup *setup, struct machine_plan *plan)
+WRAP_STEP(pair_steps_plan, struct setup *setup, struct machine_plan *plan)
+WRAP_STEP(pair_changes_plan, struct setup *setup, struct machine_plan *plan)
+WRAP_STEP(k3s_token_choose, const struct setup *setup, struct machine_plan *plan)
+
+/* --- set-up ----------------------------------------------------------------------------------- */
+
+/* The server starts with the drop-in file, and no text adds a line to it or to apt's files. */
+static void check_plan(struct setup *setup, const struct machine_plan *plan)
+{
+	static struct managed_files files;
+	const struct site_options *options = &plan->options;
+	struct findings findings = {0};
+	struct bytes drop_in;
+
+	fuzz_must(options->vrrp_id >= 0 && options->vrrp_id <= (int)VRRP_ID_MAX);
+	fuzz_must(!strpbrk(options->hub_manages, "\n\"'"));
+	fuzz_must(!plan->upgrades.url[0] || plan->upgrades.keyring.size);
+	fuzz_must(!strpbrk(plan->upgrades.url, " \n") && !strpbrk(plan->upgrades.login, " \n") &&
+		  !strpbrk(plan->upgrades.password, " \n"));
+	/* A skipped step refuses any other address. */
+	if (options->virtual_ip &&
+	    inet_pton(AF_INET, options->virtual_ip, &(struct in_addr){0}) < 1)
+		return;
+	files.count = 0;
+	site_options_describe(setup, options, &files);
+	drop_in = managed_files_text(&files, SETUP_DROP_IN);
+	fuzz_must(!drop_in.size || config_read_yaml(&setup->config, drop_in, &findings));
+	findings_fini(&findings);
+	managed_files_fini(&files);
+}
+
+static void make_plan(const struct invocation *call)
+{
+	static struct machine_plan plan;
+	struct setup setup = {.call = call, .has_systemd = true};
+
+	has_reason = false;
+	plan.is_member = true;
+	fuzz_must(config_init(&setup.config));
+	if (machine_plan_make(&setup, &plan))
+		check_plan(&setup, &plan);
+	else
+		fuzz_must(has_reason);
+	machine_plan_fini(&plan);
+	config_fini(&setup.config);
+}
+
+/* The JSON of a set-up token.  The target adds the checksum. */
+static void check_token(struct bytes json)
+{
+	struct buffer token = BUFFER_INIT(PASTED_BYTES_MAX);
+
+	if (pasted_encode(&token, SETUP_TOKEN_PREFIX, json) &&
+	    buffer_append(&token, bytes_of("", 1)))
+		make_plan(&(struct invocation){.argument = (char *)buffer_bytes(&token).data});
+	buffer_fini(&token);
+}
+
+/* The files of an earlier set-up, with form feeds between them. */
+static void check_options(struct bytes text)
+{
+	fuzz_file_write(basename(SITE_OPTIONS_FILE), slice_cut(&text, '\f'));
+	fuzz_file_write(basename(UPGRADE_SOURCE_FILE), slice_cut(&text, '\f'));
+	fuzz_file_write(basename(UPGRADE_AUTH_FILE), slice_cut(&text, '\f'));
+	fuzz_file_write(basename(UPGRADE_KEY_FILE), text);
+	make_plan(&(struct invocation){0});
+}
+
+/* An IP packet.  Its ID is used as an index, and it does not affect the packet after it. */
+static void check_vrrp(struct bytes packet)
+{
+	static const uint8_t last[32] = {0x45, [20] = 0x31, 7, [25] = 100, [28] = 10, 0, 0, 1};
+	struct vrrp_listener listener = {0};
+	struct vrrp_advertisement seen;
+	int fds[2];
+
+	fuzz_must(!socketpair(AF_UNIX, SOCK_DGRAM, 0, fds));
+	listener.packet_fd = fds[0];
+	listener.group_fd = fds[1];
+	listener.end_ns = clock_now_ns(&clock_system) + 3600 * NS_PER_SECOND;
+	fuzz_must(send(fds[1], packet.data, packet.size, 0) >= 0);
+	fuzz_must(send(fds[1], last, sizeof(last), 0) > 0);
+	do
+		fuzz_must(vrrp_listener_next(&listener, &seen) && seen.router_id <= VRRP_ID_MAX);
+	while (recv(fds[0], &(char){0}, 1, MSG_PEEK | MSG_DONTWAIT) > 0);
+	fuzz_must(seen.router_id == 7 && seen.interval_cs == 100);
+	fuzz_must(!strcmp(seen.address, "10.0.0.1"));
+	vrrp_listener_close(&listener);
+}
+
+/* --- the output of programs ------------------------------------------------------------------- */
+
+/* The output for two units, a form feed, and the environment file `env`.  The first unit gets no
+ * state from the second, and a variable has one line of the input. */
+static void check_systemctl(char *text)
+{
+	char *output = strsep(&text, "\f"), *second = strstr(output, "\n\n"), value[PATH_MAX];
+	json_t *units;
+
+	fuzz_file_write("env", bytes_of_string(text ? text : ""));
+	program_output = output;
+	units = systemctl_show(WORDS("a", "b"));
+	fuzz_must(json_object_size(units) == 2);
+	if (second)
+		*second = 0;
+	if (systemctl_state(json_object_get(units, "a")) == UNIT_RUNNING)
+		fuzz_must(strstr(output, "State=active") || strstr(output, "State=reloading"));
+	if (systemctl_variable(json_object_get(units, "a"), "FUZZED", value))
+		fuzz_must(!strchr(value, '\n') &&
+			  (strstr(output, value) || (text && strstr(text, value))));
+	json_decref(units);
+}
+
+/* The output of dpkg-query, apt-config and apt-cache.  No package passes without a checksum. */
+static void check_packages(char *output)
+{
+	struct installed_package package;
+	char why[UPGRADE_TEXT_BYTES] = "";
+
+	program_output = output;
+	packages_query(&package);
+	fuzz_must(strstr(output, package.version) && !strpbrk(package.version, " \n"));
+	fuzz_must(!package.is_configured || package.version[0]);
+	fuzz_must(!package.is_held || strstr(output, "status=h"));
+	fuzz_must(packages_check("1.0.0", why) ? strstr(output, "\nSHA256:") != NULL : why[0]);
+}
+
+/* What the hub gets of a journal is a few lines of UTF-8 without control characters. */
+static void check_journal(char *output)
+{
+	char message[UPGRADE_TEXT_BYTES] = "";
+	struct bytes rest;
+
+	upgrade_quote(message, output, 3);
+	rest = bytes_of_string(message);
+	fuzz_must(utf8_is_valid(rest));
+	for (int lines = 0; rest.size; lines++)
+		fuzz_must(lines <= 3 && !plain_acts(slice_cut(&rest, '\n')));
+}
+
+/* An audit event of an API server.  Only the query of a kedge command is recorded. */
+static void check_event(const json_t *event)
+{
+	audit_detail[0] = 0;
+	record(&(struct apiserver_audit){.own_agent = "kedge"}, event);
+	if (audit_detail[0] && !object_json_at(event, "impersonatedUser") &&
+	    !object_json_is(event, "objectRef.apiGroup", "commands.kedge.dev"))
+		fuzz_must(!strcmp(audit_detail, "fleet"));
+}
+
+/* --- local files ------------------------------------------------------------------------------ */
+
+/* A form feed stands for a key.  No damage after the first key loses that key. */
+static void check_keys(struct bytes input)
+{
+	const bool begins_with_key = input.size && input.data[0] == '\f';
+	struct buffer text = BUFFER_INIT(MIB);
+	struct site_keys keys = {.count = 0};
+
+	fuzz_must(buffer_append(&text, slice_cut(&input, '\f')));
+	for (int i = 0; i <= ENROL_KEYS_MAX && (!i || input.size); i++)
+		fuzz_must(key_print(site_key, &text) &&
+			  buffer_append(&text, slice_cut(&input, '\f')));
+	parse(buffer_bytes(&text), &keys);
+	fuzz_must(keys.count <= ENROL_KEYS_MAX && (keys.count >= 2 || keys.is_corrupt));
+	fuzz_must(!begins_with_key || (keys.count && !site_keys_find(&keys, site_key)));
+	site_keys_fini(&keys);
+	buffer_fini(&text);
+}
+
+/* No order file hides a snapshot, and rewriting it keeps their order and protection. */
+static void check_order(struct bytes text)
+{
+	struct snapshot_series series, again;
+
+	fuzz_file_write("kedge-20270101T000000Z.db", BYTES_LITERAL(""));
+	fuzz_file_write("kedge-20270102T000000Z.db", BYTES_LITERAL(""));
+	fuzz_file_write(".kedge-order", text);
+	fuzz_must(snapshot_series_load(&series, root) && series.count == 2);
+	snapshot_series_write(&series);
+	fuzz_must(snapshot_series_load(&again, root));
+	for (size_t i = 0; i < series.count; i++) {
+		fuzz_must(!strcmp(series.list[i].name, again.list[i].name));
+		fuzz_must(!series.list[i].is_protected || again.list[i].is_protected);
+	}
+	snapshot_series_fini(&series);
+	snapshot_series_fini(&again);
+}
+
+/* Whatever the files contained, a new repair and a new crash are counted. */
+static void check_counters(struct bytes text)
+{
+	char problem[PROBLEM_BYTES];
+	struct crash_loop first, second;
+
+	fuzz_file_write(REPAIR_LOG_NAME, text);
+	fuzz_must(!repair_log_add(root, problem) && repair_log_count(root, 1) > 0);
+	fuzz_file_write(CRASH_LOOP_NAME, text);
+	crash_loop_begin(&first, root, false, NOW_S);
+	crash_loop_begin(&second, root, false, NOW_S);
+	fuzz_must(second.crashes == first.crashes + 1);
+}
+
+/* The name of a file in the data directory.  No database is set aside under that name. */
+static void check_aside(char *name)
+{
+	char path[PATH_MAX], problem[PROBLEM_BYTES];
+
+	if (!set_aside_is_name(name) || strlen(name) > NAME_MAX)
+		return;
+	fuzz_must(!strchr(name, '/'));
+	fuzz_file_write(name, BYTES_LITERAL(""));
+	fuzz_must(set_aside_path(root, "left", path, problem) || access(path, F_OK));
+}
+
+/* What `kedge doctor --record` keeps between its runs.  Findings pass between processes without a
+ * change in their number or severity, and none is reported twice. */
+static void check_findings(struct bytes text)
+{
+	struct lasting lasting = {NOW_S, NULL, json_object(), json_array()};
+	struct findings findings = {0}, again = {0};
+	json_t *loaded, *encoded;
+
+	fuzz_file_write(RECORDED_FINDINGS_NAME, text);
+	loaded = recorded_findings_load(NULL);
+	verdicts_decode(json_object_get(loaded, "verdicts"), &findings);
+	encoded = verdicts_encode(&findings);
+	verdicts_decode(encoded, &again);
+	fuzz_must(findings.count == again.count && findings.wrong_count == again.wrong_count);
+	lasting.previous = json_object_get(loaded, "since");
+	lasting_add_findings(&lasting, &findings);
+	fuzz_must(json_array_size(lasting.reported) <= findings.count);
+	(void)lasting_finish(&lasting, false, json_object_get(loaded, "reported"));
+	json_decref(lasting.since);
+	json_decref(lasting.reported);
+	json_decref(encoded);
+	json_decref(loaded);
+	findings_fini(&findings);
+	findings_fini(&again);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	static const struct fuzz_parser parsers[] = {
+		{"token", .of_bytes = check_token},
+		{"options", .of_bytes = check_options},
+		{"vrrp", .of_bytes = check_vrrp},
+		{"systemctl", .of_string = check_systemctl},
+		{"packages", .of_string = check_packages},
+		{"journal", .of_string = check_journal},
+		{"event", .of_json = check_event},
+		{"keys", .of_bytes = check_keys},
+		{"order", .of_bytes = check_order},
+		{"counters", .of_bytes = check_counters},
+		{"aside", .of_string = check_aside},
+		{"findings", .of_bytes = check_findings},
+		{0},
+	};
+
+	program_output = "";
+	fuzz_parsers_run(parsers, bytes_of(data, size));
+	fuzz_folder_empty(root);
+	return 0;
+}
