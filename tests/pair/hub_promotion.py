@@ -213,12 +213,15 @@ def unfit(site, verdict):
     if verdict == "replaced":
         b.stop()
         a.becomes("leads alone")
+        hub.stop()  # A hub that has learned the site's new key refuses the reports of b.
         a.must("pair", "replace")
         eventually("a revokes the key", lambda: "key is revoked" in a.log.read_text())
         b.start()
         eventually("b is rejected", lambda: "unrecognized" in b.conditions())
     site.stop()
-    if verdict == "empty":
+    if verdict == "replaced":
+        hub.start()
+    elif verdict == "empty":
         b.delete_database()
     elif verdict == "damaged":
         database = b.directory / "kedge.db"
