@@ -294,7 +294,13 @@ enum err conn_run(struct conn *conn, sqlite3_stmt *stmt)
 
 enum err conn_do(struct conn *conn, enum stmt id)
 {
-	return conn_run(conn, conn_stmt(conn, id));
+	enum err e = conn_run(conn, conn_stmt(conn, id));
+
+	/* A read transaction that stayed open would hide newer rows, and keep the WAL growing. */
+	if (e && id == STMT_COMMIT && conn_in_transaction(conn) &&
+	    sqlite3_txn_state(conn->db, NULL) != SQLITE_TXN_WRITE)
+		conn_run(conn, conn_stmt(conn, STMT_ROLLBACK));
+	return e;
 }
 
 enum err conn_commit(struct conn *conn)
