@@ -8,9 +8,11 @@
 #include "shim/store/replica.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <sys/param.h>
 
 #define AGAIN_MS_MIN 10000
+#define CANNOT_SAVE "cannot save this member's database before the leader's replaces it"
 
 /* --- saving ----------------------------------------------------------------------------------- */
 
@@ -70,6 +72,13 @@ static uint64_t next_delay_ms(struct demotion *demotion)
 	return (uint64_t)MAX(delay_ms, AGAIN_MS_MIN);
 }
 
+static void clear_failure(struct pair_core *core)
+{
+	core->cannot_save = false;
+	if (strstr(core->status.problem, CANNOT_SAVE)) /* only this thread writes it */
+		core_set_problem(core, "");
+}
+
 static void on_saved(struct loop_job *job)
 {
 	struct demotion *demotion = container_of(job, struct demotion, job);
@@ -78,18 +87,17 @@ static void on_saved(struct loop_job *job)
 	demotion->is_saving = false;
 	if (demotion->core->is_stopping || demotion->core->is_fatal)
 		return;
-	demotion->core->cannot_save = demotion->error != ERR_OK;
 	if (!demotion->error) {
+		clear_failure(demotion->core);
 		demotion->failures = 0;
 		if (demotion->kind == KEPT_DIVERGED)
 			demotion->core->state.member.history.incidents |= INCIDENT_DATA_KEPT;
 		release(demotion, &(struct lineage_release){.at = demotion->head});
 		return;
 	}
-	snprintf(problem, sizeof(problem),
-		 "cannot save this member's database before the leader's replaces it, so the member"
-		 " waits: %.300s",
+	snprintf(problem, sizeof(problem), CANNOT_SAVE ", so the member waits: %.300s",
 		 demotion->problem);
+	demotion->core->cannot_save = true;
 	core_set_problem(demotion->core, problem);
 	demotion->retry.fn = on_again;
 	loop_timer_start(demotion->core->loop, &demotion->retry, next_delay_ms(demotion), 0);
@@ -131,6 +139,8 @@ void demote_continue(struct demotion *demotion)
 	const struct election *election = &demotion->core->election;
 	struct lineage_release merge = demotion->core->state.member.history.release;
 
+	if (demotion->core->cannot_save && election->role != PAIR_WAITING)
+		clear_failure(demotion->core);
 	if (demotion->is_saving || demotion->core->is_stopping || demotion->core->is_fatal ||
 	    demotion->retry.loop)
 		return;
