@@ -163,6 +163,15 @@ static void on_written(struct loop_job *job)
 		end_fetch(link, in->error ? err_text(in->error) : NULL);
 }
 
+/* A part belongs either to the database or to its WAL. */
+static bool is_valid_part(const struct donor_file *file, int64_t offset, int64_t size)
+{
+	int64_t end = offset < file->database_bytes ? file->database_bytes : file->total_bytes;
+
+	return file->database_bytes >= 0 && file->database_bytes <= file->total_bytes &&
+	       file->total_bytes <= TOTAL_BYTES_MAX && size && offset + size <= end;
+}
+
 static void take_part(struct donor_link *link, const Kedge__Lineage__PairDonor *part)
 {
 	struct donor_transfer *in = &link->in;
@@ -172,8 +181,7 @@ static void take_part(struct donor_link *link, const Kedge__Lineage__PairDonor *
 		in->file.total_bytes = part->total_bytes;
 	}
 	in->data.size = 0;
-	if (in->file.database_bytes < 0 || in->file.total_bytes > TOTAL_BYTES_MAX ||
-	    !part->data.len || in->offset + (int64_t)part->data.len > in->file.total_bytes ||
+	if (!is_valid_part(&in->file, in->offset, (int64_t)part->data.len) ||
 	    !buffer_append(&in->data, bytes_of(part->data.data, part->data.len)))
 		end_fetch(link, "a part has an invalid size");
 	else

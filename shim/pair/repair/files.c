@@ -151,17 +151,11 @@ static enum err open_both(struct donor_file *file, const char *data_dir, const c
 	return ERR_OK;
 }
 
-static int64_t size_of(int fd)
-{
-	struct stat file;
-
-	return fd < 0 || fstat(fd, &file) ? 0 : file.st_size;
-}
-
 enum err donor_file_open(struct donor_file *file, const char *data_dir, enum donor_source source,
 			 atomic_bool *is_cancelled)
 {
 	char name[NAME_MAX] = STORE_DB_NAME, copy[PATH_MAX];
+	struct stat database, wal = {0};
 	enum err e = ERR_OK;
 
 	path_of(copy, data_dir, OUTGOING, "");
@@ -175,8 +169,10 @@ enum err donor_file_open(struct donor_file *file, const char *data_dir, enum don
 	unlink(copy);
 	if (e)
 		return e;
-	file->database_bytes = size_of(file->fds[0]);
-	file->total_bytes = file->database_bytes + size_of(file->fds[1]);
+	if (fstat(file->fds[0], &database) || (file->fds[1] >= 0 && fstat(file->fds[1], &wal)))
+		return fault(ERR_STORAGE, "cannot access %s: %s", name, strerror(errno));
+	file->database_bytes = database.st_size;
+	file->total_bytes = database.st_size + wal.st_size;
 	return ERR_OK;
 }
 
