@@ -139,7 +139,7 @@ static enum err open_rest(struct store *store, struct conn *conn, char *problem)
 	/* The users come first, because no start detects the loss again after set_back_mend(). */
 	if (!e && !store->config.consent.before_commit &&
 	    set_back_has_loss(&store->seen, row_main(store->newest_row), &numbers))
-		e = users_copy_restore(store->data_dir, conn);
+		e = users_copy_restore(store->data_dir, conn, &(bool){false});
 	if (e)
 		return explain(store->db_path, e, problem);
 	e = set_back_mend(conn, &store->seen, row_main(store->newest_row), &numbers, problem);

@@ -14,7 +14,6 @@
 #include "shim/store/files/users_copy.h"
 #include "shim/store/wait_mark.h"
 #include "sync/engine/recovery/recovery.h"
-#include "sync/enrol/hub.h"
 #include "sync/enrol/identity.h"
 
 #include <errno.h>
@@ -26,7 +25,16 @@
 #define LOSSES_OF_ANY_KEY (LOSS_ROWS | LOSSES_OF_RECORDS)
 #define REMEDY "Restore a snapshot into a new --data-dir, or run `kedge repair --accept-loss`"
 
+/* What the files of a data directory show.  Nothing may be decided from it after an error. */
+struct server_files {
+	const char *data_dir;
+	bool is_site, is_hub, is_member;
+	const char *unreadable; /* the name of a file that could not be examined, or NULL */
+	int error;
+};
+
 struct sync_loss {
+	struct server_files server;
 	struct sync_spaces spaces;
 	const struct rebuild *rebuild;
 	const char *const *given_up;
@@ -37,31 +45,54 @@ struct sync_loss {
 	char *problem;
 };
 
-/* Returns -1 if the file is missing. */
-static int64_t file_bytes(const char *data_dir, const char *name)
+/* Returns -1 if the file is missing.  Only a regular file can be empty: the notice of an interrupted
+ * repair is a directory, whose size is 0 on some file systems. */
+static int64_t file_bytes(struct server_files *server, const char *name)
 {
 	char path[PATH_MAX];
 	struct stat status;
 
-	snprintf(path, sizeof(path), "%s/%s", data_dir, name);
-	return stat(path, &status) ? -1 : status.st_size;
+	snprintf(path, sizeof(path), "%s/%s", server->data_dir, name);
+	if (!stat(path, &status))
+		return S_ISREG(status.st_mode) ? status.st_size : INT64_MAX;
+	if (errno != ENOENT && errno != ENOTDIR) {
+		server->unreadable = name;
+		server->error = errno;
+	}
+	return -1;
 }
 
-static bool is_site(const char *data_dir)
+static void find_role(struct server_files *server)
 {
-	return file_bytes(data_dir, "sync/" IDENTITY_FILE) >= 0;
+	server->is_site = file_bytes(server, "sync/" IDENTITY_FILE) >= 0;
+	server->is_hub = file_bytes(server, "sync/sites.txt") >= 0;
+	server->is_member = file_bytes(server, PAIR_DIRECTORY "/state") >= 0 ||
+			    pair_state_is_expected(server->data_dir);
+}
+
+static enum err check_examined(const struct server_files *server, char *problem)
+{
+	if (!server->unreadable)
+		return ERR_OK;
+	return problem_say(
+		problem, ERR_STORAGE,
+		"cannot access %.300s/%s: %s. Check its owner and permissions, and the disk",
+		server->data_dir, server->unreadable, strerror(server->error));
 }
 
 bool sync_recovery_is_single_site(const char *data_dir)
 {
-	return is_site(data_dir) && !pair_state_is_expected(data_dir);
+	struct server_files server = {.data_dir = data_dir};
+
+	find_role(&server);
+	return server.is_site && !server.is_member;
 }
 
 /* A pair loses rows without an operator's consent only if it has no data left (lost_site.h). */
 static bool waits_for_hub(const struct sync_loss *loss)
 {
-	return sync_recovery_is_single_site(loss->spaces.data_dir) ||
-	       (loss->losses & LOSS_ROWS && !loss->is_accepted && is_site(loss->spaces.data_dir));
+	return loss->server.is_site &&
+	       (!loss->server.is_member || (loss->losses & LOSS_ROWS && !loss->is_accepted));
 }
 
 static bool may_lack(const struct sync_loss *loss, const char *prefix, const char *name)
@@ -80,14 +111,12 @@ static bool may_lack(const struct sync_loss *loss, const char *prefix, const cha
 /* The newest commits may have changed the users too, so a valid copy always wins after a loss. */
 static enum err restore_users(struct sync_loss *loss)
 {
-	struct buffer copy = BUFFER_INIT(USERS_COPY_BYTES_MAX);
 	struct bytes stored;
-	bool has_copy = users_copy_read(loss->spaces.data_dir, &copy);
+	bool has_copy = false;
 	enum err e = sync_spaces_get(&loss->spaces, "", record_named(USERS_RECORD), &stored);
 
 	if (!e)
-		e = users_copy_restore(loss->spaces.data_dir, loss->spaces.conn);
-	buffer_fini(&copy);
+		e = users_copy_restore(loss->spaces.data_dir, loss->spaces.conn, &has_copy);
 	if (e || has_copy || stored.size || loss->is_accepted || !may_lack(loss, "", USERS_RECORD))
 		return e;
 	return problem_say(
@@ -220,7 +249,7 @@ static enum err write_recovery(struct sync_loss *loss, struct stored_space *spac
 	if (e || !space->recovery.revision)
 		return e;
 	space->recovery.blocks_clients &= !loss->is_accepted;
-	space->recovery.may_lack_owners &= is_site(loss->spaces.data_dir);
+	space->recovery.may_lack_owners &= loss->server.is_site;
 	e = recovery_record_encode(&space->recovery, &value)
 		    ? sync_spaces_set(&loss->spaces, space->prefix, record_named(RECOVERY_RECORD),
 				      buffer_bytes(&value))
@@ -249,9 +278,7 @@ static enum err write_wait(struct sync_loss *loss)
 		return ERR_OK;
 	e = sync_spaces_set(&loss->spaces, "", (struct record_name){.key = WAIT_MARK_RECORD},
 			    mark.causes ? wait_mark_encode(mark, room) : bytes_of(NULL, 0));
-	return e ? e
-		 : wait_mark_set_version(loss->spaces.conn,
-					 pair_state_is_expected(loss->spaces.data_dir));
+	return e ? e : wait_mark_set_version(loss->spaces.conn, loss->server.is_member);
 }
 
 /* A site that has lost all its records still has to wait. */
@@ -270,7 +297,7 @@ static enum err record_loss(struct sync_loss *loss)
 	bool affects_all = loss->losses & LOSSES_OF_ANY_KEY;
 	enum err e;
 
-	spaces->is_hub = enrol_hub_exists(spaces->data_dir);
+	spaces->is_hub = loss->server.is_hub;
 	e = sync_spaces_load(spaces);
 	if (!e && loss->losses & (LOSSES_OF_RECORDS | LOSS_TAIL))
 		e = restore_users(loss);
@@ -296,6 +323,7 @@ static enum err record_loss(struct sync_loss *loss)
 struct recovery_request {
 	const struct rebuild_options *options;
 	bool is_accepted;
+	struct server_files server;
 };
 
 static enum err finish(void *context, const struct rebuild *rebuild, struct conn *target,
@@ -303,6 +331,7 @@ static enum err finish(void *context, const struct rebuild *rebuild, struct conn
 {
 	const struct recovery_request *request = context;
 	struct sync_loss loss = {
+		.server = request->server,
 		.spaces = {.conn = target, .data_dir = request->options->data_dir},
 		.rebuild = rebuild,
 		.given_up = outcome->losses & LOSS_GIVEN_UP ? request->options->given_up : NULL,
@@ -319,9 +348,11 @@ static enum err finish(void *context, const struct rebuild *rebuild, struct conn
 		loss.losses |= LOSS_ROWS; /* The names of those keys are not known here. */
 	loss.new_head = MAX(loss.new_head, outcome->head);
 	if (!e)
+		e = check_examined(&loss.server, problem);
+	if (!e)
 		e = record_loss(&loss);
 	if (!e && !request->options->is_dry_run && loss.losses & (LOSS_ROWS | LOSS_GIVEN_UP) &&
-	    is_site(loss.spaces.data_dir)) {
+	    loss.server.is_site) {
 		loss_note_add(
 			loss.spaces.data_dir,
 			"the hub cannot restore keys that do not replicate, such as the "
@@ -338,15 +369,18 @@ static enum err finish(void *context, const struct rebuild *rebuild, struct conn
 void sync_recovery_prepare(struct rebuild_options *options)
 {
 	static struct recovery_request request;
+	struct server_files *server = &request.server;
 
-	request = (struct recovery_request){options, options->accepted & LOSS_ROWS};
+	request = (struct recovery_request){
+		options, options->accepted & LOSS_ROWS, {.data_dir = options->data_dir}};
+	find_role(server);
 	options->finish = finish;
 	options->context = &request;
 	/* A lost file needs a repair even if its WAL has every page. */
-	options->is_confirmed |= file_bytes(options->data_dir, STORE_DB_NAME) < DB_PAGE_BYTES;
-	if (pair_state_is_expected(options->data_dir))
+	options->is_confirmed |= file_bytes(server, STORE_DB_NAME) < DB_PAGE_BYTES;
+	if (server->is_member)
 		return;
-	if (sync_recovery_is_single_site(options->data_dir) || enrol_hub_exists(options->data_dir))
+	if (server->is_site || server->is_hub)
 		options->accepted |= LOSSES_OF_ANY_KEY;
 	else if (options->is_automatic)
 		options->accepted |= LOSS_RECORDS;
@@ -355,55 +389,67 @@ void sync_recovery_prepare(struct rebuild_options *options)
 /* --- a lost database -------------------------------------------------------------------------- */
 
 /* Until its first checkpoint, a database has one page, and its tables are in the WAL. */
-static bool is_empty(const char *data_dir)
+static bool is_empty(struct server_files *server)
 {
-	int64_t bytes = file_bytes(data_dir, STORE_DB_NAME);
-	bool has_wal = file_bytes(data_dir, STORE_DB_NAME "-wal") > 0;
+	int64_t bytes = file_bytes(server, STORE_DB_NAME);
 
-	return bytes <= 0 || (bytes == DB_PAGE_BYTES && !has_wal);
+	return bytes <= 0 ||
+	       (bytes == DB_PAGE_BYTES && file_bytes(server, STORE_DB_NAME "-wal") <= 0);
 }
 
 /* An empty hub gets its twins back from the sites, so only another server needs its snapshot. */
-static bool has_better_start(const char *data_dir)
+static bool has_better_start(const struct server_files *server)
 {
 	char path[PATH_MAX];
 
-	return !enrol_hub_exists(data_dir) && local_snapshots(data_dir, &path, 1);
+	return !server->is_hub && local_snapshots(server->data_dir, &path, 1);
 }
 
-static bool must_not_be_empty(const char *data_dir)
+static bool must_not_be_empty(struct server_files *server)
 {
 	struct buffer users = BUFFER_INIT(USERS_COPY_BYTES_MAX);
-	bool has_copy = file_bytes(data_dir, USERS_COPY_NAME) >= 0;
-	bool has_served = file_bytes(data_dir, SEEN_NAME) > 0;
-	bool may_have_users = has_copy && (!users_copy_read(data_dir, &users) || users.size);
+	bool has_copy = file_bytes(server, USERS_COPY_NAME) >= 0;
+	bool has_served = file_bytes(server, SEEN_NAME) > 0;
+	bool may_have_users =
+		has_copy && (!users_copy_read(server->data_dir, &users) || users.size);
 
 	buffer_fini(&users);
-	if (sync_recovery_is_single_site(data_dir))
+	find_role(server);
+	if (server->is_member)
+		return false;
+	if (server->is_site)
 		return has_served || has_copy;
-	return has_served && (may_have_users || has_better_start(data_dir)) &&
-	       !pair_state_is_expected(data_dir);
+	return has_served && (may_have_users || has_better_start(server));
+}
+
+/* SQLite would take an empty file for a new database, and delete its WAL. */
+static enum err mark_lost(struct server_files *server, char *problem)
+{
+	char path[PATH_MAX];
+
+	if (!is_empty(server) || server->unreadable)
+		return check_examined(server, problem);
+	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, server->data_dir);
+	if (!small_file_replace(path, BYTES_LITERAL("This file was missing or empty.\n"), 0600))
+		return problem_say(problem, ERR_STORAGE, "cannot create %.300s: %s", path,
+				   strerror(errno));
+	return problem_say(problem, ERR_DAMAGED,
+			   "cannot open %.300s: the database that clients used is missing or empty",
+			   path);
 }
 
 enum err sync_recovery_check_lost(const char *data_dir, char problem[PROBLEM_BYTES])
 {
-	char path[PATH_MAX];
+	struct server_files server = {.data_dir = data_dir};
+	bool is_lost = is_empty(&server) && must_not_be_empty(&server);
 	int lock_fd = -1;
 	enum err e;
 
-	if (!is_empty(data_dir) || !must_not_be_empty(data_dir))
+	if (!is_lost && !server.unreadable)
 		return ERR_OK;
-	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, data_dir);
 	e = datadir_lock(data_dir, &lock_fd, problem);
-	/* SQLite would take an empty file for a new database, and delete its WAL. */
-	if (!e && is_empty(data_dir) &&
-	    !small_file_replace(path, BYTES_LITERAL("This file was missing or empty.\n"), 0600))
-		e = problem_say(problem, ERR_STORAGE, "cannot create %.300s: %s", path,
-				strerror(errno));
+	if (!e)
+		e = mark_lost(&server, problem);
 	datadir_unlock(lock_fd);
-	return e ? e
-		 : problem_say(
-			   problem, ERR_DAMAGED,
-			   "cannot open %.300s: the database that clients used is missing or empty",
-			   path);
+	return e;
 }

@@ -21,26 +21,38 @@ static uint32_t checksum(struct bytes record)
 	return htole32(crc32c(crc32c(0, BYTES_LITERAL(RECORD_NAME)), record));
 }
 
-bool users_copy_read(const char *data_dir, struct buffer *record)
+/* Returns an errno. */
+static int read_copy(const char *data_dir, struct buffer *record)
 {
 	char path[PATH_MAX];
 	uint32_t sum;
+	int error;
 
 	snprintf(path, sizeof(path), "%s/" USERS_COPY_NAME, data_dir);
-	if (small_file_take(open(path, O_RDONLY | O_CLOEXEC), record) || record->size < sizeof(sum))
-		return false;
+	error = small_file_take(open(path, O_RDONLY | O_CLOEXEC), record);
+	if (error || record->size < sizeof(sum))
+		return error ? error : EBADMSG;
 	record->size -= sizeof(sum);
 	memcpy(&sum, buffer_end(record), sizeof(sum));
-	return sum == checksum(buffer_bytes(record));
+	return sum == checksum(buffer_bytes(record)) ? 0 : EBADMSG;
 }
 
-enum err users_copy_restore(const char *data_dir, struct conn *conn)
+bool users_copy_read(const char *data_dir, struct buffer *record)
+{
+	return !read_copy(data_dir, record);
+}
+
+enum err users_copy_restore(const char *data_dir, struct conn *conn, bool *ret_is_valid)
 {
 	sqlite3_stmt *stmt = conn_stmt(conn, STMT_STATE_SET);
 	struct buffer copy = BUFFER_INIT(USERS_COPY_BYTES_MAX);
 	enum err e = stmt ? ERR_OK : conn->unprepared;
+	int error = read_copy(data_dir, &copy);
 
-	if (stmt && users_copy_read(data_dir, &copy) && copy.size) {
+	*ret_is_valid = !error;
+	if (error == ENOMEM || error == EMFILE || error == ENFILE)
+		e = fault(ERR_NOMEM, "cannot read " USERS_COPY_NAME ": %s", strerror(error));
+	if (stmt && !error && copy.size) {
 		sqlite3_bind_blob(stmt, 1, RECORD_NAME, sizeof(RECORD_NAME) - 1, SQLITE_STATIC);
 		sqlite3_bind_blob64(stmt, 2, buffer_bytes(&copy).data, copy.size, SQLITE_STATIC);
 		e = conn_run(conn, stmt);

@@ -17,8 +17,9 @@
 
 /* Fills an empty buffer with the record.  Returns false if the file is missing or damaged. */
 bool users_copy_read(const char *data_dir, struct buffer *record);
-/* Writes the record to the database, unless the copy is empty, missing or damaged. */
-enum err users_copy_restore(const char *data_dir, struct conn *conn);
+/* Writes the record to the database, unless the copy is empty, missing or damaged.  An empty copy
+ * is valid, and proves that there were no users. */
+enum err users_copy_restore(const char *data_dir, struct conn *conn, bool *ret_is_valid);
 /* Writes the copy if it differs.  After a failure, which is logged, there is no valid copy. */
 void users_copy_update(const char *data_dir, struct conn *conn);
 
