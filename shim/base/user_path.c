@@ -131,18 +131,32 @@ const char *user_path_kind_text(enum user_path_kind kind)
 
 /* --- names ------------------------------------------------------------------------------------ */
 
+/* Whether a failed lookup shows that this process can reach no file by that name. */
+static bool is_absent(int error)
+{
+	return error == ENOENT || error == ENOTDIR || error == EACCES || error == ELOOP ||
+	       error == ENAMETOOLONG;
+}
+
+bool user_path_may_exist(const char *path)
+{
+	return !access(path, F_OK) || !is_absent(errno);
+}
+
 bool user_path_exists(const char *path)
 {
 	struct stat status;
 
-	return !lstat(path, &status);
+	return !lstat(path, &status) || !is_absent(errno);
 }
 
 bool user_path_is_free_or(const char *path, mode_t type)
 {
 	struct stat status;
 
-	return lstat(path, &status) || (status.st_mode & S_IFMT) == type || fail(EEXIST);
+	if (lstat(path, &status))
+		return is_absent(errno);
+	return (status.st_mode & S_IFMT) == type || fail(EEXIST);
 }
 
 bool user_path_remove(const char *path, mode_t type)

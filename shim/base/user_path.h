@@ -32,7 +32,10 @@ enum user_path_kind user_path_resolve(const char *path, char ret_target[PATH_MAX
 /* For messages: "a directory", "a socket" and so on. */
 const char *user_path_kind_text(enum user_path_kind kind);
 
-/* Whether the name is in use.  Unlike access(), it counts a dangling symbolic link. */
+/* Like access(), but also true after an I/O error or a lack of memory.  Use it wherever a missing
+ * file permits deleting or overwriting something. */
+bool user_path_may_exist(const char *path);
+/* The same for the name itself, so a dangling symbolic link counts too. */
 bool user_path_exists(const char *path);
 /* Whether the name is unused or has this type (S_IFREG, S_IFSOCK) without following a link. */
 bool user_path_is_free_or(const char *path, mode_t type);

@@ -2,6 +2,7 @@
 #include "shim/repair/install.h"
 
 #include "shim/base/small_file.h"
+#include "shim/base/user_path.h"
 #include "shim/store/db/wal.h"
 #include "shim/store/files/backup.h"
 #include "shim/store/files/datadir.h"
@@ -56,7 +57,7 @@ static enum err free_manual_name(const char *data_dir, const char *kept, char *p
 	char older[PATH_MAX];
 	enum err e;
 
-	if (access(kept, F_OK)) {
+	if (!user_path_may_exist(kept)) {
 		unlink(JOINED(kept, "-wal"));
 		unlink(JOINED(kept, "-shm"));
 		return ERR_OK;
@@ -145,6 +146,6 @@ enum err install_replace(const char *data_dir, char problem[PROBLEM_BYTES])
 
 bool install_was_interrupted(const char *data_dir)
 {
-	return !access(JOINED(data_dir, "/" INSTALL_NEW_NAME), F_OK) &&
+	return user_path_may_exist(JOINED(data_dir, "/" INSTALL_NEW_NAME)) &&
 	       wal_has_repair_notice(JOINED(data_dir, "/" STORE_DB_NAME));
 }

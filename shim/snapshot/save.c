@@ -3,6 +3,7 @@
 
 #include "shim/base/small_file.h"
 #include "shim/base/stream.h"
+#include "shim/base/user_path.h"
 #include "shim/snapshot/file_format.h"
 #include "shim/snapshot/local_snapshots.h"
 #include "shim/snapshot/part.h"
@@ -70,7 +71,8 @@ static bool is_stored_database(const char *path)
 	char room[PATH_MAX], lock[PATH_MAX + sizeof(STORE_LOCK_NAME)];
 
 	snprintf(lock, sizeof(lock), "%s/" STORE_LOCK_NAME, user_path_directory(path, room));
-	return (set_aside_is_name(name) || !strcmp(name, STORE_DB_NAME)) && !access(lock, F_OK);
+	return (set_aside_is_name(name) || !strcmp(name, STORE_DB_NAME)) &&
+	       user_path_may_exist(lock);
 }
 
 /* A file in etcd's format without the trailing checksum may be the database of an etcd. */

@@ -2,6 +2,7 @@
 #include "sync/enrol/file.h"
 
 #include "shim/base/replace_file.h"
+#include "shim/base/user_path.h"
 #include "shim/store/files/datadir.h"
 #include "sync/enrol/problem.h"
 
@@ -221,7 +222,7 @@ bool file_exists(const char *folder, const char *name)
 {
 	char path[PATH_BYTES];
 
-	return !access(path_join(folder, name, path), F_OK);
+	return user_path_may_exist(path_join(folder, name, path));
 }
 
 void file_look(const char *folder, const char *name, struct file_look *ret_report)

@@ -89,7 +89,7 @@ static bool keep_token(const char *token)
 
 	snprintf(path, sizeof(path), K3S_TOKEN_FILE ".%.*s", K3S_TOKEN_HASH_DIGITS,
 		 k3s_token_hash(token, hash));
-	return user_path_exists(path) || write_token(path, token);
+	return !access(path, F_OK) || write_token(path, token);
 }
 
 bool upkeep_keep_server_token(const struct k3s_server *k3s)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/membership/membership.h"
 
+#include "shim/base/user_path.h"
 #include "shim/pair/membership/unused_store.h"
 #include "shim/pair/pair.h"
 #include "shim/pair/transport/addresses.h"
@@ -43,18 +44,24 @@ static bool has(const char *data_dir, const char *name)
 	char path[4096];
 
 	snprintf(path, sizeof(path), "%s/%s", data_dir, name);
-	return !access(path, F_OK);
+	return user_path_may_exist(path);
 }
 
 static enum err check_directory(const char *data_dir, char *problem)
 {
 	struct pair_state old;
-	char why[PAIR_PROBLEM_BYTES];
+	char why[PAIR_PROBLEM_BYTES] = "out of memory";
+	enum err e;
 
 	if (strlen(data_dir) > DATA_DIR_BYTES_MAX)
 		return refuse(problem, "cannot use the data directory: its path is too long");
-	if (pair_state_open(data_dir, &old, why))
+	if (!has(data_dir, PAIR_DIRECTORY "/state"))
 		return ERR_OK;
+	e = pair_state_open(data_dir, &old, why);
+	if (e == ERR_KEY_NOT_FOUND || e == ERR_DAMAGED)
+		return ERR_OK;
+	if (e)
+		return problem_say(problem, e, "%s", why);
 	pair_state_close(&old);
 	return refuse(problem,
 		      "the data directory already belongs to a pair. Run `kedge pair status`"
@@ -267,11 +274,14 @@ static enum err rename_database(const char *data_dir, bool is_dry_run, char *ret
 	char path[PATH_MAX];
 	enum err e = set_aside_path(data_dir, "left", path, problem);
 
+	/* The database is last, because a repeated command does nothing here without one. */
+	if (!e && !is_dry_run)
+		e = rename_sync_directory(data_dir, problem);
 	if (!e && !is_dry_run)
 		e = set_aside_database(data_dir, path, problem);
 	if (!e)
 		snprintf(ret_kept, PAIR_PROBLEM_BYTES, "%.500s", path);
-	return e || is_dry_run ? e : rename_sync_directory(data_dir, problem);
+	return e;
 }
 
 static enum err remove_member(const char *data_dir, bool is_dry_run, char *ret_kept, char *problem)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/membership/unused_store.h"
 
+#include "shim/base/user_path.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/db/wal.h"
 #include "shim/store/files/datadir.h"
@@ -8,7 +9,6 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 static bool has_no_rows(struct conn *conn)
 {
@@ -59,7 +59,8 @@ bool unused_store_may_have_data(const char *data_dir)
 	char path[PATH_MAX];
 
 	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, data_dir);
-	return !access(path, F_OK) && !(may_open(data_dir) && is_empty_up_to(data_dir, INT64_MAX));
+	return user_path_may_exist(path) &&
+	       !(may_open(data_dir) && is_empty_up_to(data_dir, INT64_MAX));
 }
 
 bool unused_store_is_empty_while_open(const char *data_dir)

@@ -87,8 +87,10 @@ enum err snapshot_install(const char *data_dir, bool keeps_former,
 	if (!copy)
 		return fault(ERR_NOMEM, "a path");
 	if (access(copy, F_OK)) {
+		/* A later start would install an overlooked copy over newer data. */
+		e = errno == ENOENT ? ERR_OK : cannot(copy, problem);
 		free(copy);
-		return ERR_OK;
+		return e;
 	}
 	e = datadir_lock(data_dir, &lock_fd, problem);
 	if (!e && keeps_former)

@@ -65,7 +65,7 @@ static enum err folder_check_empty(struct new_data *data, char *problem)
 				   "cannot use %s as a data directory: %s. Specify a directory "
 				   "that is empty or does not exist",
 				   data->data_dir, strerror(errno));
-	while (!e && (entry = readdir(folder))) {
+	while (!e && (errno = 0, entry = readdir(folder))) {
 		if (!strcmp(entry->d_name, PART_NAME))
 			data->found_part = true;
 		else if (!may_remain(entry->d_name, !faccessat(dirfd(folder), "pair", F_OK, 0)))
@@ -75,6 +75,9 @@ static enum err folder_check_empty(struct new_data *data, char *problem)
 					"is empty or does not exist, or move the old data away",
 					data->data_dir, entry->d_name);
 	}
+	if (!e && errno)
+		e = problem_say(problem, ERR_STORAGE, "cannot list %s: %s. Check the disk",
+				data->data_dir, strerror(errno));
 	closedir(folder);
 	return e;
 }
