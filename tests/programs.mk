@@ -73,7 +73,8 @@ $(LINK_TESTS): %: %.o $(OUT)/libkedge.a
 # The linker redirects library calls of these tests to failing.c.
 FAILING := tests/unit/files/failing
 $(filter $(OUT)/tests/unit/files/%,$(UNIT)): %: %.o $(OUT)/$(FAILING).o $(HARNESS) $(OUT)/libkedge.a
-	@$(LINK) $$(sed -nE 's/^WRAP\w*\((\w+),.*/-Wl,--wrap=\1/p' $(FAILING).c) -o $@ $^ $(LIBS) -lcmocka
+	@$(LINK) $$(sed -nE 's/^WRAP\w*\((\w+),.*/-Wl,--wrap=\1/p' $(FAILING).c $(<:$(OUT)/%.o=%.c)) \
+		-o $@ $^ $(LIBS) -lcmocka
 
 SIM_BOOKS := $(OUT)/tests/sim/oracle.o $(OUT)/tests/sim/thing.o
 $(OUT)/tests/unit/sim/%: $(OUT)/tests/unit/sim/%.o $(SIM_DISK) $(SIM_BOOKS) $(HARNESS) $(OUT)/libkedge.a

@@ -112,11 +112,6 @@ static bool fails(unsigned kind, const char *name)
 	return true;
 }
 
-/* tests/programs.mk takes the names from the lines that begin with WRAP. */
-#define WRAP(name, type, parameters) \
-	type real_##name parameters __asm__("__real_" #name); \
-	type wrap_##name parameters __asm__("__wrap_" #name); \
-	type wrap_##name parameters
 #define WRAP_CALL(name, kind, type, failure, parameters, arguments) \
 	WRAP(name, type, parameters) \
 	{ \
@@ -131,6 +126,8 @@ WRAP_FILE(symlink, int, (const char *from, const char *to), (from, to))
 WRAP_FILE(unlink, int, (const char *path), (path))
 WRAP_FILE(mkdir, int, (const char *path, mode_t mode), (path, mode))
 WRAP_FILE(stat, int, (const char *path, struct stat *status), (path, status))
+WRAP_FILE(lstat, int, (const char *path, struct stat *status), (path, status))
+WRAP_FILE(access, int, (const char *path, int mode), (path, mode))
 WRAP_FILE(fstat, int, (int fd, struct stat *status), (fd, status))
 WRAP_FILE(chown, int, (const char *path, uid_t user, gid_t group), (path, user, group))
 WRAP_FILE(fchown, int, (int fd, uid_t user, gid_t group), (fd, user, group))
@@ -143,6 +140,7 @@ WRAP_FILE(pwrite, ssize_t, (int fd, const void *from, size_t size, off_t at), (f
 WRAP_FILE(scandir, int, (const char *path, void *list, void *filter, void *order),
 	  (path, list, filter, order))
 WRAP_CALL(opendir, FAIL_FILES, DIR *, NULL, (const char *path), (path))
+WRAP_CALL(readdir, FAIL_FILES, struct dirent *, NULL, (DIR * directory), (directory))
 WRAP_CALL(malloc, FAIL_MEMORY, void *, NULL, (size_t size), (size))
 WRAP_CALL(calloc, FAIL_MEMORY, void *, NULL, (size_t count, size_t size), (count, size))
 WRAP_CALL(realloc, FAIL_MEMORY, void *, NULL, (void *old, size_t size), (old, size))

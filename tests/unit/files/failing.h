@@ -43,6 +43,13 @@ int failing_syncs(void);
 #define failing_test(test) cmocka_unit_test_teardown(test, failing_teardown)
 int failing_teardown(void **state);
 
+/* Replaces a function in calls from other files.  tests/programs.mk takes the names from the lines
+ * of failing.c and of the test that begin with WRAP. */
+#define WRAP(name, type, parameters) \
+	type real_##name parameters __asm__("__real_" #name); \
+	type wrap_##name parameters __asm__("__wrap_" #name); \
+	type wrap_##name parameters
+
 void text_write(const char *path, const char *text);
 /* With NULL, whether the file is missing. */
 bool text_is(const char *path, const char *text);

@@ -2,20 +2,43 @@
 /* test_recovery.c - backups, restores and repairs lose no data, whichever call fails. */
 #include "shim/app/commands/snapshot_keep.h"
 #include "shim/app/repair/sync_recovery.h"
+#include "shim/base/small_file.h"
 #include "shim/pair/membership/unused_store.h"
+#include "shim/repair/donor.h"
 #include "shim/repair/install.h"
+#include "shim/snapshot/etcd_image.h"
 #include "shim/snapshot/save.h"
 #include "shim/store/files/seen.h"
 #include "shim/store/files/users_copy.h"
+#include "shim/store/internal.h"
 #include "shim/store/vfs/page_sum.h"
 #include "tests/unit/files/failing.h"
 #include "tests/unit/repair/rig.h"
+
+#include <openssl/sha.h>
 
 #define OLDER "kedge-20200101T000000Z.db"
 #define NEWER "kedge-20200102T000000Z.db"
 
 static char problem[PROBLEM_BYTES];
 static struct rig source; /* is stopped, and has the snapshots OLDER and NEWER in its directory */
+
+static void save_as_etcd(const char *path)
+{
+	struct buffer file = BUFFER_INIT(MIB);
+	uint8_t sum[SHA256_DIGEST_LENGTH];
+	struct etcd_image *image;
+	struct bytes piece;
+
+	assert_int_equal(etcd_image_open(source.store, source.dir, &image), ERR_OK);
+	while (!etcd_image_next(image, &piece) && piece.size)
+		assert_true(buffer_append(&file, piece));
+	etcd_image_close(image);
+	SHA256(buffer_bytes(&file).data, file.size, sum);
+	assert_true(buffer_append(&file, bytes_of(sum, sizeof(sum))));
+	assert_true(small_file_replace(path, buffer_bytes(&file), 0600));
+	buffer_fini(&file);
+}
 
 static int source_setup(void **state)
 {
@@ -24,9 +47,10 @@ static int source_setup(void **state)
 	rig_put(&source, "a", "first-value");
 	rig_put(&source, "b", "second-value");
 	assert_int_equal(rig_grant(&source, 7, 60), ERR_OK);
+	assert_int_equal(chdir(source.dir), 0);
+	save_as_etcd("etcd.db");
 	rig_down(&source);
-	return chdir(source.dir) || store_snapshot_save(".", OLDER, problem) ||
-	       store_snapshot_save(".", NEWER, problem);
+	return store_snapshot_save(".", OLDER, problem) || store_snapshot_save(".", NEWER, problem);
 }
 
 static int source_teardown(void **state)
@@ -84,7 +108,7 @@ static void test_a_restore_never_touches_an_existing_database(void **state)
 		assert_int_equal(mkdir("data", 0700), 0);
 		text_write("data/kedge.db", "old");
 		assert_false(FAILING(!store_snapshot_restore(NEWER, "data", &how, problem)));
-		assert_true(text_is("data/kedge.db", "old"));
+		assert_true(text_is("data/kedge.db", "old") && text_is("data/kedge.lock", NULL));
 	}
 }
 
@@ -155,6 +179,45 @@ static void test_a_repair_does_not_take_a_lack_of_memory_for_a_loss(void **state
 {
 	(void)state;
 	repair_with_failures(FAIL_MEMORY, LOSSES_SERVED);
+}
+
+static void test_a_donor_in_the_format_of_etcd_is_converted_completely_or_refused(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_MEMORY | FAIL_SQL); failing_next();) {
+		struct remains *own;
+		struct donor donor;
+
+		rig_copy_file(source.dir, ".", "etcd.db");
+		rig_copy_file(source.dir, ".", "kedge.db");
+		overwrite("kedge.db", find("kedge.db", "first-value"), "####", 4);
+		assert_false(mkdir("data", 0700));
+		assert_int_equal(remains_open("kedge.db", &own), ERR_OK);
+		if (!FAILING(donor_open(&donor, &(struct rebuild_donor){.path = "etcd.db"}, "data",
+					own, problem)))
+			assert_true(donor.is_related && donor_replace_rows(&donor, own) == 1);
+		assert_int_equal(rmdir("data"), 0);
+		donor_close(&donor);
+		remains_close(own);
+	}
+}
+
+static void test_a_failed_read_leaves_no_transaction_open(void **state)
+{
+	const struct range_op all = {.key = BYTES_LITERAL("a"), .end = BYTES_LITERAL("z")};
+	struct range_result result;
+	struct rig rig = {0};
+
+	(void)state;
+	rig_open(&rig);
+	rig_put(&rig, "a", "value");
+	rig_put(&rig, "b", "value");
+	for (failing_start(FAIL_SQL); failing_next();) {
+		rig_reopen(&rig); /* empties the caches */
+		FAILING(store_range(rig.reader, &all, &rig.arena, &result));
+		assert_false(conn_in_transaction(&rig.reader->conn));
+	}
+	rig_close(&rig);
 }
 
 static void test_a_database_that_cannot_be_examined_may_have_data(void **state)
@@ -252,6 +315,8 @@ int main(void)
 		failing_test(test_a_rotation_always_leaves_an_intact_snapshot),
 		failing_test(test_a_repair_on_a_failing_disk_is_exact_or_keeps_the_database),
 		failing_test(test_a_repair_does_not_take_a_lack_of_memory_for_a_loss),
+		failing_test(test_a_donor_in_the_format_of_etcd_is_converted_completely_or_refused),
+		failing_test(test_a_failed_read_leaves_no_transaction_open),
 		failing_test(test_a_database_that_cannot_be_examined_may_have_data),
 		failing_test(
 			test_a_repair_refuses_the_database_of_a_newer_release_or_another_program),

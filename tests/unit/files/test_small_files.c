@@ -162,11 +162,36 @@ static void test_a_file_of_the_user_is_set_aside_without_overwriting_another(voi
 	for (failing_start(FAIL_ANY); failing_next();) {
 		text_write("file.replaced-1", "first");
 		text_write("file", "second");
-		assert_true(
-			text_is(FAILING(!user_path_set_aside("file")) ? "file" : "file.replaced-2",
-				"second"));
+		if (FAILING(!user_path_set_aside("file")))
+			assert_true(text_is("file", "second"));
+		else /* a name that cannot be examined is skipped */
+			assert_true(text_is("file.replaced-2", "second") ||
+				    text_is("file.replaced-3", "second"));
 		assert_true(text_is("file.replaced-1", "first"));
 	}
+}
+
+static void test_a_link_of_the_user_is_neither_replaced_nor_removed(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_FILES); failing_next();) {
+		assert_int_equal(symlink("elsewhere", "link"), 0);
+		assert_false(FAILING(setup_write_file("link", BYTES_LITERAL("new"), 0600) ||
+				     user_path_remove("link", S_IFREG)));
+	}
+}
+
+static void test_setup_never_takes_a_foreign_file_for_its_own(void **state)
+{
+	static struct managed_files files;
+
+	(void)state;
+	managed_file_print(managed_files_add(&files, "file", NULL), "new");
+	for (failing_start(FAIL_FILES); failing_next();) {
+		text_write("file", "foreign");
+		assert_false(FAILING(managed_files_check(&files)));
+	}
+	managed_files_fini(&files);
 }
 
 static void test_unreadable_settings_of_k3s_do_not_count_as_absent(void **state)
@@ -197,6 +222,8 @@ int main(void)
 		failing_test(test_an_unreadable_slot_does_not_bring_the_older_one_back),
 		failing_test(test_a_new_slot_file_is_durable_or_removed),
 		failing_test(test_a_file_of_the_user_is_set_aside_without_overwriting_another),
+		failing_test(test_a_link_of_the_user_is_neither_replaced_nor_removed),
+		failing_test(test_setup_never_takes_a_foreign_file_for_its_own),
 		failing_test(test_unreadable_settings_of_k3s_do_not_count_as_absent),
 	};
 
