@@ -227,6 +227,22 @@ static void test_only_a_complete_merge_makes_the_file_unnecessary(void **state)
 	}
 }
 
+static void test_a_member_without_surplus_waits_until_the_leader_knows_its_head(void **state)
+{
+	(void)state;
+	failing_new_directory();
+	diverge();
+	core.election.other.has_lineage = core.election.comparison.is_known = true;
+	core.election.comparison.own = SURPLUS_NONE;
+	core.election.head = -1;
+	assert_false(demote());
+	core.election.head = 2;
+	core.election.number++;
+	assert_false(demote());
+	core.election.other.heard++;
+	assert_true(demote());
+}
+
 static void test_a_last_write_is_saved_and_is_an_incident_only_after_a_restore(void **state)
 {
 	(void)state;
@@ -395,6 +411,7 @@ int main(void)
 		failing_test(test_a_member_with_data_does_not_recover_as_an_empty_one),
 		failing_test(test_diverged_data_is_released_only_after_it_was_saved),
 		failing_test(test_only_a_complete_merge_makes_the_file_unnecessary),
+		failing_test(test_a_member_without_surplus_waits_until_the_leader_knows_its_head),
 		failing_test(test_a_last_write_is_saved_and_is_an_incident_only_after_a_restore),
 		failing_test(test_a_failed_save_is_no_fault_once_the_member_leads),
 		failing_test(test_a_donor_arrives_with_its_wal_or_is_fetched_again),

@@ -124,6 +124,38 @@ static void test_a_donor_from_another_history_gives_nothing(void **state)
 	assert_refused(site, LOSS_VALUES);
 }
 
+static void test_a_donor_gives_no_row_that_it_lacks_or_has_lost_too(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	site_copy(site);
+	site_write(site, 0, 300);
+	rig_down(&site->rig);
+	scratch(site->db, "value-22-");
+	scratch(site->copy, "value-22-");
+	scratch(site->db, "value-62-");
+	assert_refused(site, LOSS_VALUES);
+	assert_true(site->outcome.lost_values == 2 && !site->report.rows_repaired);
+}
+
+static void test_a_peer_closes_gaps_only_up_to_the_proven_revision(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	site_copy(site);
+	rig_down(&site->rig);
+	destroy_page(site->db, "value-22-");
+	destroy_page(site->db, "value-42-");
+	site->donor.is_peer = true;
+	site->donor.common_revision = 32;
+	assert_refused(site, LOSS_ROWS);
+	assert_in_range(site->outcome.lost_from, 33, 42);
+	site->donor.common_revision = site->head;
+	assert_exact(site);
+}
+
 static void test_a_damaged_header_is_recognized_by_the_checksum_of_its_value(void **state)
 {
 	struct site *site = *state;
@@ -421,6 +453,8 @@ int main(void)
 		TEST(test_a_lost_value_fails_until_a_donor_has_it),
 		TEST(test_a_key_is_given_up_only_if_its_value_is_lost),
 		TEST(test_a_donor_from_another_history_gives_nothing),
+		TEST(test_a_donor_gives_no_row_that_it_lacks_or_has_lost_too),
+		TEST(test_a_peer_closes_gaps_only_up_to_the_proven_revision),
 		TEST(test_a_damaged_header_is_recognized_by_the_checksum_of_its_value),
 		TEST(test_an_old_donor_cannot_prove_what_a_destroyed_page_held),
 		TEST(test_the_index_of_a_running_server_proves_what_a_destroyed_page_held),
