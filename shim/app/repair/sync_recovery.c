@@ -45,8 +45,8 @@ struct sync_loss {
 	char *problem;
 };
 
-/* Returns -1 if the file is missing.  Only a regular file can be empty: the notice of an interrupted
- * repair is a directory, whose size is 0 on some file systems. */
+/* Returns -1 if the file is missing.  Only a regular file can be empty: the notice of an
+ * interrupted repair is a directory, whose size is 0 on some file systems. */
 static int64_t file_bytes(struct server_files *server, const char *name)
 {
 	char path[PATH_MAX];
