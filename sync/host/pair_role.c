@@ -13,7 +13,6 @@
 
 #define AGAIN_MS 10 /* an engine ends with the writer's next group */
 #define LISTEN_RETRY_MS 1000
-#define FORGET_RETRY_MS 1000
 
 /* --- stopping the engines --------------------------------------------------------------------- */
 
@@ -167,51 +166,45 @@ static void lead(struct sync_daemon *daemon)
 	links_kick(daemon->links);
 }
 
-/* An engine may have written a watermark since sync_daemon_doubt().  False: it may remain. */
-static bool forget_again(struct sync_daemon *daemon)
+/* Stops the engines if this member has followed or may have diverged.  False: some still run. */
+static bool stop_outdated_engines(struct sync_daemon *daemon)
 {
 	struct pair_duty *leading = &daemon->leading;
-
-	if (!take_flag(daemon, &leading->has_doubt) || !forget(daemon))
-		return true;
-	pthread_mutex_lock(&daemon->lock);
-	leading->has_doubt = !leading->has_followed;
-	pthread_mutex_unlock(&daemon->lock);
-	return false;
-}
-
-/* Stops the engines if this member has followed or may have diverged.  Returns 0, or the
- * milliseconds until the next attempt. */
-static uint64_t stop_outdated_engines(struct sync_daemon *daemon)
-{
-	struct pair_duty *leading = &daemon->leading;
-	bool must_end;
+	bool must_end, has_followed;
 
 	pthread_mutex_lock(&daemon->lock);
 	must_end = leading->has_followed || leading->has_doubt;
 	leading->turn = leading->next_turn;
 	pthread_mutex_unlock(&daemon->lock);
 	if (!must_end)
-		return 0;
+		return true;
 	if (!daemon->hub && !end_all(daemon)) /* a hub restarts its process instead */
-		return AGAIN_MS;
-	if (take_flag(daemon, &leading->has_followed))
+		return false;
+	pthread_mutex_lock(&daemon->lock);
+	has_followed = leading->has_followed;
+	leading->has_followed = leading->has_doubt = false;
+	if (!leading->must_restart)
+		watermark_block_writes(false);
+	pthread_mutex_unlock(&daemon->lock);
+	if (has_followed)
 		yield(daemon);
-	return forget_again(daemon) ? 0 : FORGET_RETRY_MS;
+	return true;
 }
 
 static void look(struct sync_daemon *daemon)
 {
-	uint64_t wait_ms;
+	/* Read first, so that the flags are at least as new as the role.  A later change of the
+	 * role causes another call. */
+	bool leads = atomic_load(&daemon->leading.part) == SYNC_LEADS, have_stopped;
 
 	if (daemon->is_stopping)
 		return;
-	wait_ms = stop_outdated_engines(daemon);
-	if (wait_ms)
-		loop_timer_start(daemon->loop, &daemon->leading.again, wait_ms, 0);
-	if (atomic_load(&daemon->leading.part) != SYNC_LEADS)
+	have_stopped = stop_outdated_engines(daemon);
+	if (!have_stopped)
+		loop_timer_start(daemon->loop, &daemon->leading.again, AGAIN_MS, 0);
+	if (!leads || atomic_load(&daemon->leading.part) != SYNC_LEADS)
 		daemon_close_links(daemon, PAIR_DUTY_ELSEWHERE);
-	else if (!wait_ms)
+	else if (have_stopped)
 		lead(daemon);
 }
 
@@ -255,31 +248,40 @@ void sync_daemon_pair(struct sync_daemon *daemon, const struct sync_pair *pair)
 bool sync_daemon_take_part(struct sync_daemon *daemon, enum sync_part part, uint64_t turn)
 {
 	struct pair_duty *leading = &daemon->leading;
-	bool was_posted, must_end;
+	bool was_posted, must_restart;
 
 	pthread_mutex_lock(&daemon->lock);
 	was_posted = leading->is_posted;
 	leading->is_posted = true;
 	leading->next_turn = turn;
-	leading->owes_ready = part == SYNC_LEADS;
 	if (part == SYNC_FOLLOWS) {
 		leading->has_followed = true;
 		leading->has_doubt = false;
+		leading->must_restart = daemon->is_hub && leading->has_led;
 	}
-	must_end = daemon->is_hub && leading->has_led && part == SYNC_FOLLOWS;
+	must_restart = leading->must_restart;
+	if (must_restart && part == SYNC_LEADS)
+		part = SYNC_WAITS;
+	leading->owes_ready = part == SYNC_LEADS;
 	leading->has_led |= part == SYNC_LEADS;
 	atomic_store(&leading->part, part);
 	pthread_mutex_unlock(&daemon->lock);
 	if (!was_posted)
 		loop_post(daemon->loop, &leading->look);
-	return !must_end;
+	return !must_restart;
 }
 
 enum err sync_daemon_doubt(struct sync_daemon *daemon)
 {
+	struct pair_duty *leading = &daemon->leading;
+	enum err e;
+
 	pthread_mutex_lock(&daemon->lock);
-	daemon->leading.has_doubt = true;
-	daemon->leading.has_followed = false;
+	leading->has_doubt = true;
+	leading->has_followed = false;
+	leading->must_restart = daemon->is_hub && leading->has_led;
+	watermark_block_writes(true);
+	e = forget(daemon);
 	pthread_mutex_unlock(&daemon->lock);
-	return forget(daemon);
+	return e;
 }

@@ -8,7 +8,8 @@
  *
  * The watermark tells the next engine whose history the store has.  After FOLLOWS it says that the
  * other member ran the site, so the identity is kept.  After sync_daemon_doubt() the watermark is
- * removed, so the engine takes a new identity.
+ * removed, so the next engine takes a new identity.  The old engines stop as for FOLLOWS, and
+ * cannot write a watermark until then.
  *
  * Threads: the daemon's loop. */
 #ifndef SYNC_HOST_PAIR_ROLE_H
@@ -34,6 +35,7 @@ struct pair_duty {
 	uint64_t next_turn;
 	bool has_followed; /* since the last role change was handled; the engines must stop first */
 	bool has_doubt;	   /* likewise, after sync_daemon_doubt() */
+	bool must_restart; /* a hub has outdated engines, and does not lead in this process */
 	bool owes_ready;
 	bool is_posted;
 	bool has_led;

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,10 @@
 #include <unistd.h>
 
 #define WATERMARK_FILE_BYTES_MAX 4096
+
+/* Guards `is_blocked`, and is held while a file changes. */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static bool is_blocked;
 
 enum err watermark_file_init(struct watermark_file *file, const char *data_dir, const char *name)
 {
@@ -22,7 +27,6 @@ enum err watermark_file_init(struct watermark_file *file, const char *data_dir, 
 		 name ? name : "");
 	*file = (struct watermark_file){.path = strdup(path),
 					.folder = strdup(folder_of(data_dir, folder))};
-	pthread_mutex_init(&file->lock, NULL);
 	if (!file->path || !file->folder)
 		return fault(ERR_NOMEM, "the watermark's path");
 	if (mkdir(file->folder, 0700) && errno != EEXIST)
@@ -34,7 +38,6 @@ void watermark_file_fini(struct watermark_file *file)
 {
 	free(file->path);
 	free(file->folder);
-	pthread_mutex_destroy(&file->lock);
 	*file = (struct watermark_file){0};
 }
 
@@ -71,15 +74,18 @@ static bool replace(struct watermark_file *file, struct bytes watermark)
 
 enum err watermark_write(struct watermark_file *file, struct bytes watermark)
 {
-	bool written;
+	bool may_write, written;
 	int why;
 
-	pthread_mutex_lock(&file->lock);
-	written = replace(file, watermark);
+	pthread_mutex_lock(&lock);
+	may_write = !is_blocked;
+	written = may_write && replace(file, watermark);
 	why = errno;
-	pthread_mutex_unlock(&file->lock);
+	pthread_mutex_unlock(&lock);
 	if (written)
 		return ERR_OK;
+	if (!may_write)
+		return ERR_NOT_LEADER;
 	if (why == ENOSPC || why == EDQUOT)
 		return ERR_NO_SPACE; /* an answer: the write that needed it is refused */
 	return fault(ERR_STORAGE, "cannot write %s: %s", file->path, strerror(why));
@@ -88,6 +94,13 @@ enum err watermark_write(struct watermark_file *file, struct bytes watermark)
 /* --- a pair of servers ------------------------------------------------------------------------ */
 
 static const struct bytes yielded = BYTES_LITERAL("the other box of the pair has the site\n");
+
+void watermark_block_writes(bool blocks)
+{
+	pthread_mutex_lock(&lock);
+	is_blocked = blocks;
+	pthread_mutex_unlock(&lock);
+}
 
 enum err watermark_yield(struct watermark_file *file)
 {
@@ -103,9 +116,9 @@ enum err watermark_forget(struct watermark_file *file)
 {
 	bool is_gone;
 
-	pthread_mutex_lock(&file->lock);
+	pthread_mutex_lock(&lock);
 	is_gone = (!unlink(file->path) || errno == ENOENT) && directory_sync(file->folder);
-	pthread_mutex_unlock(&file->lock);
+	pthread_mutex_unlock(&lock);
 	return is_gone ? ERR_OK
 		       : fault(ERR_STORAGE, "cannot remove %s: %s", file->path, strerror(errno));
 }

@@ -13,14 +13,11 @@
 #include "shim/base/buffer.h"
 #include "shim/base/err.h"
 
-#include <pthread.h>
-
 #define WATERMARK_DISK_BYTES 32
 
 struct watermark_file {
 	char *path;
 	char *folder;
-	pthread_mutex_t lock; /* one writing at a time: they share the name of the new file */
 };
 
 /* name: NULL for a site's own.  Makes DATA_DIR/sync (mode 0700). */
@@ -31,6 +28,9 @@ void watermark_file_fini(struct watermark_file *file);
 enum err watermark_read(struct watermark_file *file, struct buffer *buffer);
 /* Durable when it returns OK. */
 enum err watermark_write(struct watermark_file *file, struct bytes watermark);
+/* While blocked, every watermark_write() of this process fails with NOT_LEADER.  Waits for a write
+ * that is in progress. */
+void watermark_block_writes(bool blocks);
 
 /* Another server has the site's identity and its history from now on, and this store follows it:
  * should it go on in its place, the file says nothing against it (engine_config.is_handed_over). */

@@ -14,8 +14,8 @@ import sys
 import time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
-from checks import Failed, Skipped, happens, require, soon  # noqa: E402
-from machines import EVENT, KEDGE, Hub, Member, encode, old_program, run_all  # noqa: E402
+from checks import Failed, Skipped, eventually, happens, require, soon  # noqa: E402
+from machines import EVENT, KEDGE, PREFIX, TWIN, Hub, Member, encode, old_program, run_all, values  # noqa: E402
 
 SCRIPT = os.path.abspath(__file__)
 BULK_MB = 12
@@ -413,6 +413,36 @@ def deferred_then_switched_off(site):
     require("the revision continues", b.revision() == seen)
 
 
+def promoted_hub(site):
+    """A hub is promoted while it runs, after its peer has sent a write to a site under their common identity."""
+    addresses = {name: site.new_address() for name in "ab"}
+    site.flags = {name: ["--sync-listen", address] for name, address in addresses.items()}
+    a, b = site.create(witness=True)
+    shop = Member(site, "shop")
+    shop.must("join", a.ask("site", "add", "shop", "--address", addresses["a"], "--address", addresses["b"])["token"])
+    shop.start()
+
+    def deliver(hub, name):
+        hub.put(TWIN + PREFIX + name, name)
+        eventually(f"the site receives {name}", lambda: name in values(shop, PREFIX))
+
+    deliver(a, "before")
+    sites = [member.directory / "sync/sites.txt" for member in (a, b)]
+    soon("the follower knows the site", lambda: sites[0].read_bytes() == sites[1].read_bytes())
+    a.process.send_signal(signal.SIGSTOP)
+    b.becomes("leads alone")
+    deliver(b, "from-b")
+    b.kill()
+    a.process.send_signal(signal.SIGCONT)
+    a.becomes("waits")
+    a.must("pair", "promote", "--force")
+    deliver(a, "from-a")
+    soon("the hub begins an incarnation without the site's help",
+         lambda: "(sync/witness) is missing" in a.log.read_text())
+    eventually("the site returns the peer's write", lambda: "from-b" in values(a, TWIN + PREFIX))
+    require("the site keeps all writes", set(values(shop, PREFIX)) == {"before", "from-a", "from-b"})
+
+
 def create_with_hub(site):
     """Returns the hub, which has received a first Event."""
     site.flags = {"a": ["--pair-light-writes"], "b": ["--pair-light-writes"]}
@@ -516,6 +546,6 @@ QUICK = """no_space ordinary_rejoins restored_witness clones_used_the_vote stale
     deferred_only_by_both:light-writes:light-writes deferred_only_by_both:pair-light-writes:light-writes
     deferred_only_by_follower deferred_at_a_site deferred_at_a_site_and_failover
     old_member_returns_during_replacement""".split()
-LONG = "many_restarts stale_member:available:75 deferred_at_an_idle_site".split()
+LONG = "promoted_hub many_restarts stale_member:available:75 deferred_at_an_idle_site".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK))

@@ -200,7 +200,9 @@ static bool on_role(void *context, enum pair_role role, uint64_t epoch, bool unf
 	if (!program->sync)
 		return false;
 	if (!sync_daemon_take_part(program->sync, parts[role], hub_epoch(program, epoch, unfenced)))
-		on_restart(program, "the other member has taken over as the hub");
+		on_restart(program, parts[role] == SYNC_FOLLOWS
+					    ? "the other member has taken over as the hub"
+					    : "the other member may have acted as the hub");
 	return parts[role] == SYNC_LEADS;
 }
 

@@ -29,34 +29,48 @@ static void test_a_failed_removal_is_reported(void **state)
 	}
 }
 
-static bool has_doubt_after_timer(void)
+static enum err write_watermark(void)
 {
-	member.leading.again.fn(&member.leading.again);
-	return member.leading.has_doubt;
+	return watermark_change(".", NULL, watermark_yield);
 }
 
-static void test_the_removal_of_a_late_watermark_is_repeated(void **state)
+/* Returns the result of a write after the daemon's loop has handled the promotion. */
+static enum err write_after_promotion(bool is_hub)
 {
-	(void)state;
-	assert_int_equal(loop_new(&member.loop), ERR_OK);
+	failing_new_directory();
+	member.is_hub = is_hub;
+	member.leading = (struct pair_duty){.has_led = true, .is_posted = true};
 	list_init(&member.sites);
 	sync_daemon_pair(&member, &(struct sync_pair){.number = 1});
-	for (failing_start(FAIL_ANY); failing_next();) {
-		assert_int_equal(sync_daemon_doubt(&member), ERR_OK);
-		write_watermarks();
-		if (FAILING(has_doubt_after_timer()))
-			assert_false(has_doubt_after_timer());
-		assert_true(are_removed());
-	}
-	loop_timer_stop(&member.leading.again);
-	loop_free(member.loop);
+	assert_int_equal(sync_daemon_doubt(&member), ERR_OK);
+	assert_int_equal(write_watermark(), ERR_NOT_LEADER);
+	assert_true(are_removed());
+	member.leading.again.fn(&member.leading.again);
+	return write_watermark();
+}
+
+static void test_no_watermark_is_written_until_the_engines_have_stopped(void **state)
+{
+	(void)state;
+	assert_int_equal(write_after_promotion(false), ERR_OK);
+	assert_true(sync_daemon_take_part(&member, SYNC_LEADS, 1));
+}
+
+static void test_a_hub_does_not_lead_with_its_old_engines(void **state)
+{
+	(void)state;
+	assert_int_equal(write_after_promotion(true), ERR_NOT_LEADER);
+	atomic_store(&member.leading.is_hub_open, true);
+	assert_false(sync_daemon_take_part(&member, SYNC_LEADS, 1));
+	assert_true(sync_daemon_is_elsewhere(&member));
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		failing_test(test_a_failed_removal_is_reported),
-		failing_test(test_the_removal_of_a_late_watermark_is_repeated),
+		failing_test(test_no_watermark_is_written_until_the_engines_have_stopped),
+		failing_test(test_a_hub_does_not_lead_with_its_old_engines),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
