@@ -175,6 +175,24 @@ def unreadable_order_on_small_disk(site):
     unreadable_order(site, disk)
 
 
+def garbled_order(site):
+    server, nightly = with_data(site, keep=1)
+    good = nightly.run()
+    (server.directory / "kedge.db.corrupt-1").mkdir()
+    nightly.run(2)
+    order = nightly.directory / ".kedge-order"
+    intact = order.read_bytes()
+    for garbled in b"", bytes(len(intact)), intact[:len(good.name)], intact.replace(b" 1\n", b" 0\n"):
+        order.write_bytes(garbled)
+        done = server.command(*nightly.words)
+        require(f"the protected snapshot survives {garbled}", good.exists())
+        require("the fault is reported", done.returncode == 1 and str(order) in done.stderr)
+    newest_first = sorted((path.name for path in nightly.files()), reverse=True)
+    order.write_text("".join(name + "\n" for name in newest_first))
+    nightly.run()
+    nightly.protects(good)  # It is the latest according to this file, which has the format of 0.5.0.
+
+
 def hub_from_backup(site):
     hub, shop = hub_and_site(site)
     ledger, nightly = Ledger(), Nightly(hub)
@@ -195,5 +213,6 @@ def hub_from_backup(site):
 
 
 SCENARIOS = """lost_directory damage:kedge.loss damage:kedge.db.corrupt-12 damage:kedge.db.damaged many_losses
-    last_snapshot_is_corrupt small_disk unreadable_order unreadable_order_on_small_disk hub_from_backup""".split()
+    last_snapshot_is_corrupt small_disk unreadable_order unreadable_order_on_small_disk garbled_order
+    hub_from_backup""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

@@ -19,6 +19,8 @@
 
 #define ORDER_NAME ".kedge-order"
 #define ORDER_BYTES ((size_t)(SNAPSHOTS_KEPT_MAX + SNAPSHOTS_PROTECTED_MAX) * 48)
+#define CHECKSUM_FORMAT "crc32c %08x\n"
+#define CHECKSUM_BYTES 16
 
 /* The loss note, and the databases that a repair or a pair has given up (set_aside.h). */
 #define TRACE_PATTERN                                                                              \
@@ -36,20 +38,55 @@ static int by_age(const void *left, const void *right)
 					    : strcmp(a->name, b->name);
 }
 
+static bool has_valid_checksum(const char *order, size_t size)
+{
+	char line[CHECKSUM_BYTES + 1];
+
+	if (size < CHECKSUM_BYTES)
+		return false;
+	size -= CHECKSUM_BYTES;
+	snprintf(line, sizeof(line), CHECKSUM_FORMAT, crc32c(0, bytes_of(order, size)));
+	return !strcmp(order + size, line);
+}
+
+/* The format of release 0.5.0. */
+static bool has_only_names(const char *order, size_t size)
+{
+	const char *line = order;
+
+	while (!fnmatch(ROTATED_SNAPSHOT_PATTERN "\n*", line, 0))
+		line += strcspn(line, "\n") + 1;
+	return size && line == order + size;
+}
+
+/* Returns why the file cannot be used, or NULL.  A missing file lists nothing. */
+static const char *load_order(const char *path, char order[ORDER_BYTES])
+{
+	ssize_t size = small_file_read(path, order, ORDER_BYTES);
+
+	if (size < 0)
+		return errno == ENOENT ? NULL : strerror(errno);
+	if (has_valid_checksum(order, (size_t)size) || has_only_names(order, (size_t)size))
+		return NULL;
+	return "the file is corrupt";
+}
+
 /* The snapshots are in the order of their names.  One that the file does not list, because an older
  * release saved it, ranks after the listed ones that have an earlier name. */
 static void read_order(struct snapshot_series *series)
 {
 	static char order[ORDER_BYTES];
 	char path[PATH_MAX];
+	const char *problem;
 	size_t latest = 0;
 
 	snprintf(path, sizeof(path), "%s/" ORDER_NAME, series->directory);
-	if (small_file_read(path, order, sizeof(order)) < 0 && errno != ENOENT) {
+	problem = load_order(path, order);
+	if (problem) {
 		plain_line(stderr,
 			   "kedge: cannot read %s: %s. If this persists, copy the old snapshots"
 			   " that you need, and delete this file",
-			   path, strerror(errno));
+			   path, problem);
 		series->is_order_unreadable = true;
 		order[0] = 0;
 	}
@@ -78,7 +115,7 @@ void snapshot_series_write(const struct snapshot_series *series)
 	for (size_t i = 0; ok && i < series->count; i++)
 		ok = buffer_append_format(&text, "%s %x %d\n", series->list[i].name,
 					  series->list[i].damage, series->list[i].is_protected);
-	if (ok)
+	if (ok && buffer_append_format(&text, CHECKSUM_FORMAT, crc32c(0, buffer_bytes(&text))))
 		small_file_replace(path, buffer_bytes(&text), 0644);
 	buffer_fini(&text);
 }
@@ -181,6 +218,19 @@ static struct series_entry *append(struct snapshot_series *series, const char *n
 	return entry;
 }
 
+/* A link or a directory with such a name is the user's.  A file that cannot be examined may be a
+ * protected snapshot, so the order file must keep its line. */
+static bool is_snapshot(struct snapshot_series *series, const char *path, struct stat *ret_file)
+{
+	if (!lstat(path, ret_file))
+		return S_ISREG(ret_file->st_mode);
+	if (errno != ENOENT) {
+		plain_line(stderr, "kedge: cannot access %s: %s", path, strerror(errno));
+		series->is_order_unreadable = true;
+	}
+	return false;
+}
+
 bool snapshot_series_load(struct snapshot_series *series, const char *directory)
 {
 	struct dirent **entries = NULL;
@@ -194,8 +244,7 @@ bool snapshot_series_load(struct snapshot_series *series, const char *directory)
 	series->list = calloc((size_t)found + 2, sizeof(*series->list));
 	for (int i = 0; i < found; i++) {
 		snprintf(path, sizeof(path), "%s/%s", directory, entries[i]->d_name);
-		/* A link or a directory with such a name is the user's. */
-		if (series->list && !lstat(path, &file) && S_ISREG(file.st_mode))
+		if (series->list && is_snapshot(series, path, &file))
 			append(series, entries[i]->d_name, save_cluster_id(path))->bytes =
 				file.st_size;
 		free(entries[i]);

@@ -3,7 +3,8 @@
  * are the last from before a loss or damage.
  *
  * The clock may be wrong, so the file .kedge-order lists the snapshots, the oldest first.  A line
- * has the form "NAME DAMAGE PROTECTED"; release 0.5.0 writes and reads only the name.
+ * has the form "NAME DAMAGE PROTECTED", and the last line is a checksum of the others.  Release
+ * 0.5.0 writes and reads only the names.
  *
  * A snapshot becomes protected if the next one has another cluster ID, as after a lost database or
  * a restore, or if the data directory had new traces of damage when the next one was saved.
