@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -194,9 +195,30 @@ static const char *open_mend(int error)
 			      : "Check the owner and permissions of the directory";
 }
 
+enum err datadir_remove_stray_links(const char *db_path, char problem[STORE_PROBLEM_BYTES])
+{
+	static const char *const suffixes[] = {"-shm", "-wal"};
+	char path[PATH_MAX + 8];
+	struct stat file;
+
+	if (!lstat(db_path, &file))
+		return ERR_OK;
+	if (errno != ENOENT)
+		return problem_say(problem, ERR_STORAGE, "cannot access %s: %s", db_path,
+				   strerror(errno));
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(*suffixes); i++) {
+		snprintf(path, sizeof(path), "%s%s", db_path, suffixes[i]);
+		if (lstat(path, &file) ? errno != ENOENT
+				       : S_ISREG(file.st_mode) && file.st_nlink > 1 && unlink(path))
+			return problem_say(problem, ERR_STORAGE, "cannot remove %s: %s", path,
+					   strerror(errno));
+	}
+	return ERR_OK;
+}
+
 enum err datadir_lock(const char *data_dir, int *ret_lock_fd, char problem[STORE_PROBLEM_BYTES])
 {
-	char *path = NULL;
+	char *path = NULL, db_path[PATH_MAX];
 	int fd = -1;
 	enum err e = make_directory(data_dir, problem);
 
@@ -218,6 +240,9 @@ enum err datadir_lock(const char *data_dir, int *ret_lock_fd, char problem[STORE
 	else if (ftruncate(fd, 0) || dprintf(fd, "%ld\n", (long)getpid()) < 0)
 		e = problem_say(problem, ERR_STORAGE, "cannot write %s: %s", path, strerror(errno));
 	free(path);
+	snprintf(db_path, sizeof(db_path), "%s/" STORE_DB_NAME, data_dir);
+	if (!e)
+		e = datadir_remove_stray_links(db_path, problem);
 	if (e && fd >= 0)
 		close(fd);
 	if (!e)

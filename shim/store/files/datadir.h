@@ -14,6 +14,10 @@
 enum err datadir_lock(const char *data_dir, int *ret_lock_fd, char problem[STORE_PROBLEM_BYTES]);
 void datadir_unlock(int lock_fd); /* accepts -1 */
 
+/* If the database is missing, removes those of its -wal and -shm files that have another name.
+ * datadir_lock() calls it to complete an interrupted set_aside_rename(). */
+enum err datadir_remove_stray_links(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
+
 /* Makes durable that the folder is there, and what names are in it: syncs it and all above it. */
 enum err datadir_sync(const char *data_dir, char problem[STORE_PROBLEM_BYTES]);
 

@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -94,34 +95,47 @@ enum err set_aside_path(const char *data_dir, const char *kind, char ret_path[PA
 	if (size >= PATH_BYTES_MAX)
 		return problem_say(problem, ERR_MALFORMED,
 				   "the path of the data directory is too long");
+	if (errno != ENOENT)
+		return problem_say(problem, ERR_STORAGE, "cannot access %s: %s", ret_path,
+				   strerror(errno));
 	return ERR_OK;
 }
 
-static enum err move(const char *database, const char *path, const char *suffix, char *problem)
+static enum err link_companion(const char *database, const char *path, const char *suffix,
+			       char *problem)
 {
 	char from[PATH_MAX + 8], to[PATH_MAX + 8];
 
 	snprintf(from, sizeof(from), "%s%s", database, suffix);
 	snprintf(to, sizeof(to), "%s%s", path, suffix);
-	if (rename(from, to) && errno != ENOENT)
-		return problem_say(problem, ERR_STORAGE, "cannot rename %s: %s", from,
+	if (link(from, to) && errno != ENOENT)
+		return problem_say(problem, ERR_STORAGE, "cannot create the hard link %s: %s", to,
 				   strerror(errno));
 	return ERR_OK;
 }
 
-/* The WAL moves first, because SQLite deletes a WAL whose database is missing. */
+/* The WAL has both names while the database moves, so no crash can separate the two. */
 enum err set_aside_rename(const char *from, const char *to, char problem[PROBLEM_BYTES])
 {
-	enum err e = move(from, to, "-wal", problem);
+	char copy[PATH_MAX], ignored[PROBLEM_BYTES] = "";
+	const char *directory;
+	enum err e = link_companion(from, to, "-wal", problem);
 
-	if (e)
-		return e;
-	e = move(from, to, "-shm", problem);
+	snprintf(copy, sizeof(copy), "%s", to);
+	directory = dirname(copy);
 	if (!e)
-		e = move(from, to, "", problem);
-	if (e && !move(to, from, "-wal", problem))
-		move(to, from, "-shm", problem);
-	return e;
+		e = link_companion(from, to, "-shm", problem);
+	if (!e)
+		e = datadir_sync(directory, problem);
+	if (!e && rename(from, to) && errno != ENOENT)
+		e = problem_say(problem, ERR_STORAGE, "cannot rename %s: %s", from,
+				strerror(errno));
+	if (e) {
+		(void)datadir_remove_stray_links(to, ignored);
+		return e;
+	}
+	e = datadir_sync(directory, problem);
+	return e ? e : datadir_remove_stray_links(from, problem);
 }
 
 enum err set_aside_database(const char *data_dir, const char *path, char problem[PROBLEM_BYTES])

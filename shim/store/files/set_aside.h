@@ -26,7 +26,8 @@ bool set_aside_is_name(const char *name);
 /* The path for the next database of this kind.  Nothing is created. */
 enum err set_aside_path(const char *data_dir, const char *kind, char ret_path[PATH_MAX],
 			char problem[PROBLEM_BYTES]);
-/* Renames a database with its WAL, and does not sync.  After an error, the WAL is moved back. */
+/* Renames a database with its WAL, within its directory or into a subdirectory.  After an error or
+ * a crash, the database has its WAL under one of the two names. */
 enum err set_aside_rename(const char *from, const char *to, char problem[PROBLEM_BYTES]);
 /* Renames kedge.db and its WAL to `path` and path-wal.  The caller has locked the directory. */
 enum err set_aside_database(const char *data_dir, const char *path, char problem[PROBLEM_BYTES]);

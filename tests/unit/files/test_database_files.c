@@ -5,6 +5,7 @@
 #include "shim/pair/replication/snapshot_install.h"
 #include "shim/repair/install.h"
 #include "shim/store/files/backup.h"
+#include "shim/store/files/datadir.h"
 #include "tests/unit/files/failing.h"
 
 #include <stdio.h>
@@ -50,7 +51,6 @@ static void test_a_joining_member_keeps_its_database(void **state)
 	}
 }
 
-/* A crash between the renames leaves the WAL under the previous number. */
 static void test_a_crash_of_a_joining_member_loses_no_file(void **state)
 {
 	(void)state;
@@ -59,9 +59,35 @@ static void test_a_crash_of_a_joining_member_loses_no_file(void **state)
 		text_write(COPY_NAME, "new");
 		if (FAILING(snapshot_install(".", true, problem)))
 			assert_int_equal(snapshot_install(".", true, problem), ERR_OK);
-		assert_true(is_replaced() && text_is("kedge.db.left-1-wal", "old"));
-		assert_true(text_is("kedge.db.left-1", "old") || text_is("kedge.db.left-2", "old"));
+		assert_true(is_replaced());
+		assert_true(database_is("kedge.db.left-1", "old") ||
+			    database_is("kedge.db.left-2", "old"));
 	}
+}
+
+static void start_server(void)
+{
+	int lock_fd = -1;
+
+	assert_int_equal(datadir_lock(".", &lock_fd, problem), ERR_OK);
+	datadir_unlock(lock_fd);
+}
+
+static void test_a_start_after_a_crash_finds_both_files_or_neither(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_FILES | FAIL_FOREVER); failing_next();) {
+		database_write("kedge.db", "old");
+		FAILING(repair_files_set_aside(".", problem));
+		start_server();
+		if (database_is("kedge.db", "old"))
+			continue;
+		assert_true(database_is("kedge.db", NULL));
+		assert_true(database_is("kedge.db.corrupt-1/kedge.db", "old"));
+	}
+	text_write("kedge.db-wal", "the only copy");
+	start_server();
+	assert_true(text_is("kedge.db-wal", "the only copy"));
 }
 
 static void test_the_copy_of_the_leader_never_gets_the_old_wal(void **state)
@@ -134,6 +160,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		failing_test(test_a_joining_member_keeps_its_database),
 		failing_test(test_a_crash_of_a_joining_member_loses_no_file),
+		failing_test(test_a_start_after_a_crash_finds_both_files_or_neither),
 		failing_test(test_the_copy_of_the_leader_never_gets_the_old_wal),
 		failing_test(test_a_corrupt_database_is_set_aside_as_a_whole),
 		failing_test(test_a_manual_repair_keeps_the_database_of_the_previous_one),
