@@ -78,7 +78,8 @@ static bool take_answer(struct outgoing_call *out, struct buffer *answer)
 	return fits;
 }
 
-static void take_result(struct hub_call *call, struct outgoing_call *out, grpc_channel *channel)
+static void take_result(struct hub_call *call, struct outgoing_call *out,
+			struct hub_channel channel)
 {
 	char *details = grpc_slice_to_c_string(out->details);
 
@@ -88,7 +89,9 @@ static void take_result(struct hub_call *call, struct outgoing_call *out, grpc_c
 	call->status = out->status;
 	call->is_revoked = route_is_revoked(out->status, details);
 	if (out->status == GRPC_STATUS_DEADLINE_EXCEEDED) {
-		route_explain_timeout(&call->route, channel, &call->failure);
+		route_explain_timeout(&call->route, channel.grpc,
+				      channel_sockets_have_connected(channel.sockets),
+				      &call->failure);
 	} else if (out->status != GRPC_STATUS_OK) {
 		route_explain(&call->route, out->status, details, &call->failure);
 	} else if (!take_answer(out, call->answer)) {
@@ -128,13 +131,13 @@ static void close_channel(struct hub_channel *channel)
 	channel->grpc = NULL;
 }
 
-static void call_on(struct hub_call *call, grpc_channel *channel, gpr_timespec deadline)
+static void call_on(struct hub_call *call, struct hub_channel channel, gpr_timespec deadline)
 {
 	grpc_completion_queue *queue = grpc_completion_queue_create_for_pluck(NULL);
 	struct outgoing_call out;
 
 	call->failure = (struct route_failure){.step = ROUTE_NONE};
-	outgoing_call_init(&out, channel, queue, call->method, deadline);
+	outgoing_call_init(&out, channel.grpc, queue, call->method, deadline);
 	ask(call, &out, queue);
 	take_result(call, &out, channel);
 	outgoing_call_fini(&out);
@@ -148,7 +151,7 @@ static void attempt(struct hub_call *call, gpr_timespec deadline)
 	 * spend the whole deadline on a first address that does not respond. */
 	struct hub_channel channel = open_channel(call, "round_robin");
 
-	call_on(call, channel.grpc, deadline);
+	call_on(call, channel, deadline);
 	close_channel(&channel);
 }
 
@@ -279,7 +282,7 @@ static bool call_on_kept(const struct witness_call *witness, const struct hub_ca
 		kept->channel = open_channel(&call, "pick_first");
 		kept->opened_ms = witness->now_ms;
 	}
-	call_on(&call, kept->channel.grpc, outgoing_call_deadline(call.wait_ms));
+	call_on(&call, kept->channel, outgoing_call_deadline(call.wait_ms));
 	route_fini(&call.route);
 	channel_sockets_sample(kept->channel.sockets); /* counts the traffic */
 	kept->used_ms = witness->now_ms;

@@ -230,7 +230,8 @@ void caller_time_out(struct link *link)
 		loop_timer_start(io_of(link), &link->stream.deadline, LINK_DIAL_MS, 0);
 		return;
 	}
-	route_explain_timeout(link->caller.route, link->caller.channel, &failure);
+	route_explain_timeout(link->caller.route, link->caller.channel,
+			      channel_sockets_have_connected(link->caller.sockets), &failure);
 	link->caller.failed_step = failure.step;
 	stream_end(link, STATUS_DEADLINE_EXCEEDED, failure.text);
 }

@@ -235,7 +235,7 @@ void route_explain(const struct route *route, grpc_status_code status, const cha
 		ret_failure->is_refusal = true;
 }
 
-void route_explain_timeout(const struct route *route, grpc_channel *channel,
+void route_explain_timeout(const struct route *route, grpc_channel *channel, bool has_connected,
 			   struct route_failure *ret_failure)
 {
 	if (grpc_channel_check_connectivity_state(channel, 0) == GRPC_CHANNEL_READY)
@@ -243,6 +243,8 @@ void route_explain_timeout(const struct route *route, grpc_channel *channel,
 		     "the hub did not answer in time. Check the hub's load and log");
 	else if (route->proxy.address[0])
 		fail_at_proxy(route, "no response in time", CHECK_PROXY, ret_failure);
+	else if (has_connected)
+		fail(ret_failure, ROUTE_TLS, "no response in time. %s", CHECK_STALLED);
 	else
 		fail(ret_failure, ROUTE_TCP, "no response in time. %s", CHECK_NETWORK);
 }

@@ -49,7 +49,7 @@ bool route_is_revoked(grpc_status_code status, const char *details);
 void route_explain(const struct route *route, grpc_status_code status, const char *details,
 		   struct route_failure *ret_failure);
 /* Explains a call that reached its deadline on this channel. */
-void route_explain_timeout(const struct route *route, grpc_channel *channel,
+void route_explain_timeout(const struct route *route, grpc_channel *channel, bool has_connected,
 			   struct route_failure *ret_failure);
 
 #endif

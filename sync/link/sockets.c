@@ -29,6 +29,7 @@ struct socket_mutator_methods {
 struct channel_sockets {
 	struct socket_mutator mutator; /* first, because gRPC passes its address */
 	bool is_closed;
+	bool has_connected;
 	size_t count;
 	struct {
 		int fd;
@@ -50,6 +51,7 @@ static struct tcp_sample update(struct channel_sockets *sockets)
 
 		total.sent += more.sent;
 		total.received += more.received;
+		sockets->has_connected |= now.acked_bytes > 0;
 		if (now.received_bytes > busiest.received_bytes)
 			busiest = now;
 		if (now.is_closed || sockets->is_closed) {
@@ -145,6 +147,17 @@ struct tcp_sample channel_sockets_sample(struct channel_sockets *sockets)
 	sample = update(sockets);
 	pthread_mutex_unlock(&lock);
 	return sample;
+}
+
+bool channel_sockets_have_connected(struct channel_sockets *sockets)
+{
+	bool has_connected;
+
+	pthread_mutex_lock(&lock);
+	update(sockets);
+	has_connected = sockets->has_connected;
+	pthread_mutex_unlock(&lock);
+	return has_connected;
 }
 
 struct ip_traffic channel_sockets_total(void)

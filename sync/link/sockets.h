@@ -26,6 +26,8 @@ grpc_arg channel_sockets_arg(struct channel_sockets *sockets);
 
 /* Updates the total traffic, and returns the sample of the socket that has received the most. */
 struct tcp_sample channel_sockets_sample(struct channel_sockets *sockets);
+/* Whether any socket has completed its TCP handshake. */
+bool channel_sockets_have_connected(struct channel_sockets *sockets);
 /* Returns the traffic of all channels to hubs since the process started. */
 struct ip_traffic channel_sockets_total(void);
 

@@ -21,7 +21,7 @@ static struct rig rig;
 static struct authority authority, other_authority;
 static struct site hub;
 static struct witness_call call;
-static char address[32], *ca;
+static char address[32], problem[ENROL_PROBLEM_BYTES], *ca;
 
 static int handshakes(void)
 {
@@ -37,7 +37,6 @@ static int handshakes(void)
 static int ask(bool is_poll)
 {
 	struct buffer answer = BUFFER_INIT(100);
-	char problem[ENROL_PROBLEM_BYTES];
 	int before = handshakes();
 	enum err e;
 
@@ -117,6 +116,7 @@ static void test_another_ca_needs_another_connection(void **state)
 static void test_a_poll_survives_the_loss_of_its_connection(void **state)
 {
 	struct proxy proxy;
+	int attempts = 0;
 
 	(void)state;
 	site_stop(&hub);
@@ -130,6 +130,11 @@ static void test_a_poll_survives_the_loss_of_its_connection(void **state)
 	snprintf(address, sizeof(address), "127.0.0.1:%d", proxy.port);
 	call.wait_ms = 200;
 	assert_int_equal(ask(POLL), FAILS);
+	/* On a busy machine, a call can end before it has connected. */
+	while (!strstr(problem, "TLS handshake failed")) {
+		assert_true(++attempts < 100);
+		assert_int_equal(ask(POLL), FAILS);
+	}
 	proxy_stop(&proxy);
 }
 
