@@ -278,6 +278,7 @@ def check_store():
         trial = ["snapshot", "restore", "s.db", "--data-dir", "copy", "--dry-run", "--policy", policy]
         for said in (kedge(*trial).stdout, " ".join(result(*trial)["notes"])):
             ok("only a rollback warns of unrelated writes", ("unrelated" in said) == (policy == "rollback"), said)
+            ok("a dry run says what to restart", "kube-controller-manager" in said, said)
     ok("a dry run restores nothing", not os.path.exists("copy"))
     ok("and fails as the real run would",
        kedge("snapshot", "restore", "s.db", "--data-dir", "kept", "--dry-run").returncode == 1)

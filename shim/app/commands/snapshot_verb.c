@@ -271,6 +271,7 @@ static int print_restored(const struct invocation *call, const char *name, const
 	if (is_dry_run) {
 		plain_line(stdout, "Dry run: %s can be restored into %s. %s Nothing was changed.",
 			   name, data_dir, note);
+		plain_line(stdout, "NOTE: %s", restart);
 		return EXIT_OK;
 	}
 	plain_line(stdout, "Restored %s into %s", name, data_dir);
