@@ -116,6 +116,12 @@ class Member(Machine):
         """The JSON output of a command that must succeed."""
         return json.loads(self.must(*arguments, "--output", "json"))
 
+    def replacement_token(self, *flags):
+        """The command is refused until the member has noticed that its peer is gone, and has told the witness."""
+        words = "pair", "replace", *flags
+        eventually("the peer can be replaced", lambda: self.command(*words, "--dry-run").returncode == 0)
+        return self.ask(*words)["token"]
+
     def etcdctl(self, *arguments, stdin=""):
         """The JSON output of etcdctl. Like call(), it raises OSError if the request fails."""
         done = subprocess.run([etcd_programs() / "etcdctl", "--endpoints", self.address, "--command-timeout=30s",

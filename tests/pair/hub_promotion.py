@@ -214,7 +214,7 @@ def unfit(site, verdict):
         b.stop()
         a.becomes("leads alone")
         hub.stop()  # A hub that has learned the site's new key refuses the reports of b.
-        a.must("pair", "replace")
+        a.replacement_token()
         eventually("a revokes the key", lambda: "key is revoked" in a.log.read_text())
         b.start()
         eventually("b is rejected", lambda: "unrecognized" in b.conditions())

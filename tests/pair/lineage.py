@@ -230,7 +230,7 @@ def old_member_returns_during_replacement(site):
                   "--inject=rt_sigtimedwait:delay_exit=5s"]
     a.start()
     a.becomes("leads alone")
-    token = a.ask("pair", "replace")["token"]
+    token = a.replacement_token()
     soon("the leader begins to restart", lambda: "a new member was invited" in a.log.read_text())
     b.start()
     soon("the old member is rejected", lambda: "does not know this member" in b.log.read_text())

@@ -12,7 +12,7 @@ import sys
 
 sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / path) for path in ("lib", "faults/unattended")]
 from checks import eventually, require  # noqa: E402
-from lib import Date, replacement_token  # noqa: E402
+from lib import Date  # noqa: E402
 from machines import (PREFIX, TWIN, Member, Witness, alerts, encode, get, hub_and_site, run_all,  # noqa: E402
                       single, start_hub, status, values)
 
@@ -129,7 +129,7 @@ def pair_token(site):
     eventually("a used token authenticates, and is refused as a duplicate",
                lambda: "a second machine connected as the peer" in first.log.read_text())
     third.kill()
-    replacement_token(first)
+    first.replacement_token()
     eventually("the key is revoked", lambda: "key is revoked" in first.log.read_text())
     fourth = join("fourth")
     eventually("a replacement revokes the token", lambda: "unrecognized" in fourth.conditions())

@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 
-from lib import FAULTS, Date, doctor_errors, flip, replacement_token, without_override
+from lib import FAULTS, Date, doctor_errors, flip, without_override
 from checks import Skipped, eventually, happens, require, soon
 from machines import (KEDGE, PREFIX, TWIN, Hub, Ledger, Member, Site, Witness, alerts, becomes_healthy, encode,
                       hub_and_site, in_namespaces, is_healthy, metric, run_all, single, start_hub, status)
@@ -124,7 +124,7 @@ class Setting:
         self.victim.stop()
         other.becomes("leads alone")
         self.victim.must("pair", "leave")
-        self.victim.must("pair", "join", replacement_token(other, "--address", free_address()))
+        self.victim.must("pair", "join", other.replacement_token("--address", free_address()))
         self.victim.start()
 
     def follow(self, advice, path):

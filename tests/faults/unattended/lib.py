@@ -10,7 +10,7 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.append(str(ROOT / "tests/lib"))
-from checks import eventually, require  # noqa: E402
+from checks import require  # noqa: E402
 
 
 def doctor_errors(member):
@@ -43,13 +43,6 @@ FAULTS = {"missing": pathlib.Path.unlink, "empty": lambda path: os.truncate(path
 def without_override():
     """The words before a command that make it obey the mode of a file, which root would ignore."""
     return ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"] if os.geteuid() == 0 else []
-
-
-def replacement_token(member, *flags):
-    """The command is refused until the member has noticed that its peer is gone, and has told the witness."""
-    words = "pair", "replace", *flags
-    eventually("the peer can be replaced", lambda: member.command(*words, "--dry-run").returncode == 0)
-    return json.loads(member.must(*words, "--output", "json"))["token"]
 
 
 class Date:

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from lib import Date, doctor_errors, replacement_token
+from lib import Date, doctor_errors
 from checks import Skipped, eventually, happens, require
 from machines import (KEDGE, PREFIX, TWIN, Ledger, Member, alerts, becomes_healthy, get, is_healthy, metric, run_all,
                       old_program, single, start_hub, status, values)
@@ -485,7 +485,7 @@ def advice_after_replacement(site, witness):
     a.start()
     a.becomes("leads alone")
     shutil.rmtree(b.directory)
-    b.must("pair", "join", replacement_token(a))
+    b.must("pair", "join", a.replacement_token())
     b.start()
     site.lead(b)
     ledger.write(b, 3)
@@ -498,7 +498,7 @@ def advice_after_replacement(site, witness):
         eventually("the older member is told to leave", lambda: "kedge pair leave" in json.dumps(status(a)))
         a.stop()
         a.must("pair", "leave")
-        a.must("pair", "join", replacement_token(b, "--address", free_address()))
+        a.must("pair", "join", b.replacement_token("--address", free_address()))
         a.start()
         site.in_sync()
         ledger.check(a)
@@ -508,7 +508,7 @@ def advice_after_replacement(site, witness):
     a.becomes("leads alone")
     b.stop()
     b.must("pair", "leave")
-    b.must("pair", "join", "--overwrite", replacement_token(a))
+    b.must("pair", "join", "--overwrite", a.replacement_token())
     b.start()
     site.in_sync()
     ledger.check(read_kept(site, b.directory / "kedge.db.left-1"))

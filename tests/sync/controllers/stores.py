@@ -168,5 +168,5 @@ class PairSite(Store):
     def replace_leader(self):
         destroy(self.second)
         eventually("the first member takes over", lambda: self.first.role() == "leads alone")
-        self.second.must("pair", "join", self.first.ask("pair", "replace")["token"])
+        self.second.must("pair", "join", self.first.replacement_token())
         self.rejoin()
