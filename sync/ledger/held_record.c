@@ -68,7 +68,7 @@ enum err held_record_read(struct space_reader *reader, struct bytes key, struct 
 	return e ? e : take(found, value, ret_held);
 }
 
-/* An older release leaves needs/KEY behind.  The record therefore begins with the revision of the
+/* An older release leaves needs:KEY behind.  The record therefore begins with the revision of the
  * held record to which it belongs. */
 static enum err put_needs(struct space_apply *apply, struct bytes key,
 			  const struct held_record *held)

@@ -36,7 +36,7 @@ struct held_record {
 	struct bytes with;
 	/* The held changes that this one needs (dependent.h).  Older releases allow no further
 	 * field, so the list is stored in the place of an empty `with`, and recognized by a NUL.
-	 * They read `with` of every GUARDED record, so its list is in the record needs/KEY, which
+	 * They read `with` of every GUARDED record, so its list is in the record needs:KEY, which
 	 * only held_record_get() and held_record_read_needs() read. */
 	struct bytes prerequisites;
 	struct bytes view; /* sync/merge/meta.h, beside no value */

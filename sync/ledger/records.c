@@ -13,9 +13,9 @@ static const char *const prefixes[] = {
 	[RECORD_PEERS] = "peer/",	 [RECORD_HELD] = "held/",
 	[RECORD_SIBLINGS] = "siblings/", [RECORD_JOURNAL] = "journal/",
 	[RECORD_DUE] = "due/",		 [RECORD_LOCAL] = "local/",
-	[RECORD_DELIVER] = "deliver/",	 [RECORD_STAGED] = "staged/",
-	[RECORD_NEEDS] = "needs/",	 [RECORD_WITHDRAWN] = "withdrawn/",
-	[RECORD_INTACT] = "intact/",
+	[RECORD_DELIVER] = "deliver/",	 [RECORD_STAGED] = "staged:",
+	[RECORD_NEEDS] = "needs:",	 [RECORD_WITHDRAWN] = "withdrawn/",
+	[RECORD_INTACT] = "intact:",
 };
 
 static void add(struct record_name *name, const void *data, size_t size)
@@ -88,7 +88,7 @@ struct record_name record_peer(const struct site *site)
 
 struct record_name record_proofs(const struct site *site)
 {
-	struct record_name name = record_named("proofs/");
+	struct record_name name = record_named("proofs:");
 
 	add(&name, site->bytes, SITE_BYTES);
 	return name;
@@ -156,7 +156,7 @@ bool record_is_of_resync(struct bytes name)
 void record_range(enum record_kind kind, struct record_name *ret_from, struct record_name *ret_end)
 {
 	*ret_from = *ret_end = record_named(prefixes[kind]);
-	ret_end->data[ret_end->size - 1]++; /* '/' + 1 */
+	ret_end->data[ret_end->size - 1]++; /* the separator + 1 */
 }
 
 /* --- what they hold --------------------------------------------------------------------------- */

@@ -9,7 +9,7 @@
  *   identity                    site, incarnation and where it began
  *   healing                     an incarnation that began and is not whole yet
  *   healing-seen                the newest revision of the old incarnation that a peer knew
- *   proofs/SITE                 tags of the rows in its backlogs (proofs.h)
+ *   proofs:SITE                 tags of the rows in its backlogs (proofs.h)
  *   local-rules                 at a hub: what the site keeps local (site_rules.h)
  *   doubt                       clients wrote while one was due, from which revision on
  *   rollback                    the restore whose undoing is done, or began (rollback.h)
@@ -18,14 +18,14 @@
  *   stamp                       the ceiling of the hybrid clock
  *   peer/SITE                   cursors, acknowledged revisions, remembered points of its log
  *   peer/reveal                 a full resync is partly merged (reveal_record.h)
- *   peer/recovery, intact/KEY   a repair has lost rows or records (recovery_record.h)
- *   staged/SITE GROUP KEY       a state that a full resync has fetched and not merged (stage.h)
+ *   peer/recovery, intact:KEY   a repair has lost rows or records (recovery_record.h)
+ *   staged:SITE GROUP KEY       a state that a full resync has fetched and not merged (stage.h)
  *   holds                       all that comes in of the time of a cut waits, until it is here
  *   linked/SITE                 when the link to it was last up, where gates ask for that
  *   claims                      vectors that count for some keys (claims.h)
  *   held/KEY                    merged but not shown, and why
- *   needs/KEY                   the prerequisites of a guarded deletion (held_record.h)
- *   withdrawn/KEY               protections that have ended here, but not at the peer (withdrawn.h)
+ *   needs:KEY                   the prerequisites of a guarded deletion (held_record.h)
+ *   withdrawn:KEY               protections that have ended here, but not at the peer (withdrawn.h)
  *   former-owners               the owners that objects have lost (former_owners.h)
  *   breaker                     the deletes that peers have brought lately (breaker.h)
  *   site-holds                  at a hub: the site's held changes, and decisions (site_holds.h)
@@ -37,6 +37,9 @@
  *   shed                        keys whose conflicting versions were too large (shed_keys.h)
  *   siblings/KEY                there are siblings, and whether somebody should look at them
  *   journal/REVISION NUMBER     siblings that a write superseded unseen
+ *
+ * A new kind of record ends with a colon.  On a hub from release 0.2.0, the shared sites have no
+ * prefix, so a name with a slash could be taken for a record of the twin of that name.
  *
  * REVISION is 8 bytes, big-endian, so that the order of names is that of revisions.  Of a key
  * longer than NAMED_KEY_BYTES_MAX a name has the beginning and a digest. */

@@ -25,7 +25,7 @@ struct recovery_record {
 	int64_t received;     /* the newest of those that the peer has; 0 before the comparison */
 };
 
-/* The record intact/KEY: what the surviving rows of a key prove. */
+/* The record intact:KEY: what the surviving rows of a key prove. */
 struct intact_key {
 	int64_t revision;   /* of the newest of those rows */
 	struct vector seen; /* for each actor, everything up to its newest dot in those rows */

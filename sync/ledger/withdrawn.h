@@ -5,7 +5,7 @@
  * conflict.  The peer shows that change until the write reaches it, and its users may rely on it
  * and delete the owner.  The gates reject such a deletion for as long as the record exists.
  *
- * The record withdrawn/KEY has the revision of the write.  Each protection follows as its effect,
+ * The record withdrawn:KEY has the revision of the write.  Each protection follows as its effect,
  * `is_of_volume`, and the namespace, name and UID of the owner.
  *
  * Threads: withdrawn_note() runs on the writer.  Errors: those of the store; NOMEM (a fault). */

@@ -8,7 +8,7 @@
 
 #include "shim/app/repair/sync_spaces.h"
 
-/* Replaces the records intact/KEY of all spaces.  It also removes invisible rows whose visible row
+/* Replaces the records intact:KEY of all spaces.  It also removes invisible rows whose visible row
  * is lost, because their metadata would be read with the wrong value.  With `finds_own`, it adds
  * the dots of local writes to the recovery record of each space. */
 enum err intact_keys_write(struct sync_spaces *spaces, bool finds_own);

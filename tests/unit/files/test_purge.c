@@ -3,11 +3,13 @@
  * after any failure.  The store and the list of sites are real; the loop and etcd are not. */
 #include "sync/hub/purge.h"
 
+#include "shim/base/slice.h"
 #include "sync/enrol/recovery.h"
 #include "sync/etcd/txn.h"
 #include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/hub.h"
 #include "sync/ledger/purge.h"
+#include "sync/ledger/records.h"
 #include "tests/unit/enrol/enrol_rig.h"
 #include "tests/unit/files/failing.h"
 
@@ -252,6 +254,30 @@ static void test_a_refused_purge_deletes_nothing(void **state)
 	host.hub = sites.hub;
 }
 
+static bool may_belong_to_a_twin(struct record_name record)
+{
+	struct bytes first = slice_until(record_bytes(&record), '/');
+	char name[RECORD_NAME_BYTES_MAX + 1] = "";
+
+	memcpy(name, first.data, first.size);
+	return site_name_is_valid(first, problem) && !site_name_is_reserved(name);
+}
+
+/* On a hub from release 0.2.0, these records have no prefix. */
+static void test_no_twin_has_the_name_of_a_shared_record(void **state)
+{
+	struct record_name from, end;
+
+	(void)state;
+	for (enum record_kind kind = RECORD_PEERS; kind <= RECORD_WITHDRAWN; kind++) {
+		bool is_only_in_twins = kind == RECORD_LOCAL || kind == RECORD_DELIVER;
+
+		record_range(kind, &from, &end);
+		assert_true(is_only_in_twins || !may_belong_to_a_twin(from));
+	}
+	assert_false(may_belong_to_a_twin(record_proofs(&(struct site){0})));
+}
+
 static void test_a_twin_in_etcd_is_deleted_only_while_the_site_is_removed(void **state)
 {
 	failing_new_directory();
@@ -302,6 +328,7 @@ int main(void)
 		failing_test(test_a_purge_is_complete_or_reports_a_failed_call),
 		failing_test(test_a_purge_can_be_repeated_after_any_failed_write),
 		failing_test(test_a_refused_purge_deletes_nothing),
+		cmocka_unit_test(test_no_twin_has_the_name_of_a_shared_record),
 		failing_test(test_a_twin_in_etcd_is_deleted_only_while_the_site_is_removed),
 	};
 
