@@ -23,6 +23,7 @@
 #include "shim/app/upgrade/packages.h"
 #include "shim/app/upgrade/status.h"
 #include "shim/base/clock.h"
+#include "shim/base/crc32c.h"
 #include "shim/base/pasted.h"
 #include "shim/base/utf8.h"
 #include "shim/repair/repair_log.h"
@@ -310,17 +311,24 @@ static void check_keys(struct bytes input)
 	buffer_fini(&text);
 }
 
-/* No order file hides a snapshot, and rewriting it keeps their order and protection. */
+/* An order file, which gets its checksum after a "+".  It hides no snapshot, and rewriting it keeps
+ * their order and protection. */
 static void check_order(struct bytes text)
 {
+	const bool is_forged = slice_skip(&text, "+");
+	struct buffer file = BUFFER_INIT(MIB);
 	struct snapshot_series series, again;
 
+	fuzz_must(buffer_append(&file, text));
+	fuzz_must(!is_forged || buffer_append_format(&file, "crc32c %08x\n", crc32c(0, text)));
 	fuzz_file_write("kedge-20270101T000000Z.db", BYTES_LITERAL(""));
 	fuzz_file_write("kedge-20270102T000000Z.db", BYTES_LITERAL(""));
-	fuzz_file_write(".kedge-order", text);
+	fuzz_file_write(".kedge-order", buffer_bytes(&file));
+	buffer_fini(&file);
 	fuzz_must(snapshot_series_load(&series, root) && series.count == 2);
+	fuzz_must(!is_forged || !series.is_order_unreadable);
 	snapshot_series_write(&series);
-	fuzz_must(snapshot_series_load(&again, root));
+	fuzz_must(snapshot_series_load(&again, root) && !again.is_order_unreadable);
 	for (size_t i = 0; i < series.count; i++) {
 		fuzz_must(!strcmp(series.list[i].name, again.list[i].name));
 		fuzz_must(!series.list[i].is_protected || again.list[i].is_protected);
