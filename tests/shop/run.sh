@@ -27,7 +27,9 @@ check_host() {
 }
 
 build_package() ( # DIRECTORY
-	[ -z "${DEB:-}" ] || exec cp "$DEB" "$1/"
+	# shellcheck disable=SC2016 # dpkg-deb expands the fields
+	[ -z "${DEB:-}" ] ||
+		exec cp "$DEB" "$1/$(dpkg-deb --show --showformat 'kedge_${Version}_${Architecture}.deb' "$DEB")"
 	cd "$root" && lock_cache build/deb
 	say "building the Debian package"
 	package=$(DPKG_DEB_COMPRESSOR_TYPE=none make --no-print-directory deb | sed -n 's/^built //p')
