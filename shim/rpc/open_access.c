@@ -132,19 +132,21 @@ static enum err identify(struct open_call *entry)
 	return ERR_OK;
 }
 
-static void check(struct open_call *entry)
+/* Returns false if the check could not be made. */
+static bool check(struct open_call *entry)
 {
 	struct call *call = entry->call;
 	uint64_t version = store_guard_version(rpc_of(call)->config.store);
 	struct asker user = {.name = ""};
 	const struct permission *permissions;
 
-	if (entry->version == version || call_is_ended(call) || identify(entry) ||
-	    principal_users(rpc_of(call), &permissions))
-		return;
+	if (entry->version == version || call_is_ended(call))
+		return true;
+	if (identify(entry) || principal_users(rpc_of(call), &permissions))
+		return false;
 	entry->version = version;
 	if (!principal_is_required(permissions))
-		return;
+		return true;
 	if (entry->user)
 		user = principal_named(permissions, entry->user);
 	if (entry->rule->enforce(entry, permissions, &user))
@@ -153,6 +155,7 @@ static void check(struct open_call *entry)
 			 LOG_STRING("method", call_method(call)->name),
 			 LOG_STRING("remote-addr", call_peer(call).address));
 	entry->was_authorized = entry->user;
+	return true;
 }
 
 /* Calls that end here leave the list later, when their observers are called. */
@@ -219,12 +222,13 @@ void open_access_track(struct call *call, struct bytes message)
 		call_fail(call, fault(ERR_NOMEM, "the permissions of an open call"));
 }
 
+/* The caller is about to send new data, so it cannot wait for the next interval. */
 void open_access_check(struct call *call)
 {
 	struct open_call *entry = entry_of(call);
 
-	if (entry)
-		check(entry);
+	if (entry && !check(entry))
+		call_finish(call, STATUS_UNAVAILABLE, "kedge: cannot check the permissions; retry");
 }
 
 void open_access_init(struct open_access *access)

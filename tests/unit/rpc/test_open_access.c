@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Open calls of a client that does not read its answers, while its permissions are removed.
  * tests/etcd/identity/run.sh covers clients that read. */
+#include "shim/store/internal.h"
 #include "tests/unit/rpc/rpc_rig.h"
 
 #define VALUE_BYTES (512 * KIB)
@@ -247,6 +248,39 @@ static void test_one_watcher_of_a_stream_ends_and_its_queue_is_dropped(void **st
 	assert_false(h2_peer_stream(&f->rig->peer, id)->is_ended);
 }
 
+static int interrupt_query(void *context)
+{
+	(void)context;
+	return 1;
+}
+
+static void test_a_watch_sends_no_event_while_the_users_are_unreadable(void **state)
+{
+	Etcdserverpb__WatchCreateRequest create = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
+	Etcdserverpb__WatchRequest request = ETCDSERVERPB__WATCH_REQUEST__INIT;
+	struct fixture *f = *state;
+	struct bytes event;
+	size_t offset = 0;
+	int32_t id;
+
+	request.request_union_case = ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
+	request.create_request = &create;
+	create.key = binary("a");
+	id = start(f, "/etcdserverpb.Watch/Watch", &request.base);
+	check_and_read(f, id);
+	etcdserverpb__watch_response__free_unpacked(next_response(f, id, &offset), NULL);
+	sqlite3_progress_handler(f->rig->rpc.reader->conn.db, 1, interrupt_query, NULL);
+	revoke_role(f, "a");
+	rig_put(&f->rig->store, "a", "secret");
+	for (unsigned left = RPC_WAIT_MS * 5; !h2_peer_stream(&f->rig->peer, id)->is_ended;) {
+		assert_true(left--);
+		rpc_rig_turn(f->rig);
+		assert_false(h2_peer_next(&f->rig->peer, id, &offset, &event));
+		rpc_rig_pause();
+	}
+	assert_int_equal(h2_peer_stream(&f->rig->peer, id)->grpc_status, STATUS_UNAVAILABLE);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -256,6 +290,7 @@ int main(void)
 		TEST(test_a_list_survives_the_loss_of_another_permission),
 		TEST(test_a_snapshot_ends_with_the_root_role),
 		TEST(test_one_watcher_of_a_stream_ends_and_its_queue_is_dropped),
+		TEST(test_a_watch_sends_no_event_while_the_users_are_unreadable),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
