@@ -183,15 +183,16 @@ bool classify_read_lease(struct bytes value, struct arena *arena, struct lease_s
 	struct bytes name;
 	struct type type;
 
+	*ret_spec = (struct lease_spec){0};
 	if (!type_find(&reading.work, value, NULL, &type, &lease) ||
 	    !is_type(&type, "coordination.k8s.io/v1", "Lease"))
-		return false;
+		return !reading.work.no_memory;
 	reading.format = format_of(type.known.format);
 	if (!read_struct(&reading, find(&reading, &lease, spec), &fields))
-		return false;
+		return !reading.work.no_memory;
 	holder = find(&reading, &fields, holder_identity);
 	renewed = find(&reading, &fields, renew_time);
-	*ret_spec = (struct lease_spec){.duration_seconds = read_duration(&reading, &fields)};
+	ret_spec->duration_seconds = read_duration(&reading, &fields);
 	if (holder && reading.format->read_text(holder->value, &name))
 		ret_spec->holder = name;
 	if (renewed)

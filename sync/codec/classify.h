@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* classify.h - recognizes the type of a stored Kubernetes object, and the renewal of a Lease.
  *
- * The functions read protobuf, JSON and CBOR.  They return false for a value that they cannot
- * read: an encrypted or malformed value, or one that needs more memory than the arena has.
+ * The functions read protobuf, JSON and CBOR.  The predicates are false for a value that they
+ * cannot read: an encrypted or malformed value, or one that needs more memory than the arena has.
  * Threads: any; the functions keep no state. */
 #ifndef SYNC_CODEC_CLASSIFY_H
 #define SYNC_CODEC_CLASSIFY_H
@@ -23,6 +23,7 @@ struct lease_spec {
 	int32_t duration_seconds;
 };
 
+/* Returns false only for lack of memory.  The spec is empty if the value is no readable Lease. */
 bool classify_read_lease(struct bytes value, struct arena *arena, struct lease_spec *ret_spec);
 
 #endif

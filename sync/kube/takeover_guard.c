@@ -32,9 +32,9 @@ static int64_t wait_ms(struct bytes old, struct bytes value, int64_t age_ms, str
 {
 	struct lease_spec before, after;
 
-	if (!classify_read_lease(old, arena, &before) || !before.holder.size ||
-	    !before.renew_time.size || !classify_read_lease(value, arena, &after) ||
-	    !after.holder.size)
+	if (!classify_read_lease(old, arena, &before) || !classify_read_lease(value, arena, &after))
+		return 1; /* Memory is short, and the client retries. */
+	if (!before.holder.size || !before.renew_time.size || !after.holder.size)
 		return 0;
 	if (bytes_equal(before.holder, after.holder) &&
 	    !bytes_equal(before.renew_time, after.renew_time))

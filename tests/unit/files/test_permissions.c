@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_permissions.c - a lack of memory never leaves a change of users or roles half done. */
+/* test_permissions.c - a lack of memory never leaves a change of users or roles half done,
+ * and never permits the takeover of a protected Lease. */
+#include "shim/store/deferred_loss.h"
+#include "shim/store/sync.h"
+#include "sync/kube/takeover_guard.h"
 #include "tests/unit/auth/permission_rig.h"
 #include "tests/unit/files/failing.h"
 
@@ -69,10 +73,39 @@ static void test_a_change_takes_full_effect_or_fails(void **state)
 	}
 }
 
+#define LEASE(holder) \
+	BYTES_LITERAL("{\"kind\":\"Lease\",\"apiVersion\":\"coordination.k8s.io/v1\"," \
+		      "\"metadata\":{\"name\":\"x\"},\"spec\":{\"holderIdentity\":\"" holder \
+		      "\",\"leaseDurationSeconds\":15,\"renewTime\":\"1\"}}\n")
+
+WRAP(deferred_loss_read, enum err, (struct apply * apply, struct deferred_loss *ret_loss))
+{
+	(void)apply;
+	*ret_loss = (struct deferred_loss){.revision = 1};
+	return ERR_OK;
+}
+
+WRAP(apply_get, enum err, (struct apply * apply, struct bytes key, struct apply_row *ret_row))
+{
+	(void)apply;
+	*ret_row = (struct apply_row){.live = true, .kv = {.key = key, .value = LEASE("one")}};
+	return ERR_OK;
+}
+
+static void test_a_lease_stays_protected(void **state)
+{
+	const struct bytes key = BYTES_LITERAL("/registry/leases/shop/x");
+
+	(void)state;
+	for (failing_start(FAIL_MEMORY); failing_next();)
+		assert_false(FAILING(!takeover_guard_check(NULL, key, LEASE("two"))));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		failing_test(test_a_change_takes_full_effect_or_fails),
+		failing_test(test_a_lease_stays_protected),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

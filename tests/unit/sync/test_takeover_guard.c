@@ -145,7 +145,7 @@ static void test_a_protobuf_lease_is_protected(void **state)
 
 	(void)state;
 	assert_true(old.size <= sizeof(taken));
-	assert_true(classify_read_lease(old, &rig.arena, &spec));
+	assert_true(classify_read_lease(old, &rig.arena, &spec) && spec.holder.size);
 	memcpy(taken, old.data, old.size);
 	taken[spec.renew_time.data - old.data + 1] ^= 1;
 	assert_int_equal(put(KEY, old), ERR_OK);
