@@ -7,6 +7,7 @@
 #include "sync/kube/site_card.h"
 #include "sync/kube/upgrade_definition.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 #define SCAN_PAGE_KEYS 2000
@@ -157,7 +158,13 @@ static void take_placement(struct fleet_controller *controller, struct bytes nam
 
 	if (!placement || placement->spec_revision == kv->mod_revision)
 		return;
+	errno = 0;
 	placement_read(kv->value, &spec);
+	if (!spec.object && errno == ENOMEM) {
+		placement_fini(&spec);
+		controller->has_failed = true;
+		return;
+	}
 	if (!json_equal(json_object_get(spec.object, "spec"),
 			json_object_get(placement->spec.object, "spec"))) {
 		control_queue_sites_of(controller, placement, true);
@@ -179,7 +186,12 @@ static void take_rollout(struct fleet_controller *controller, struct bytes name,
 
 	if (!placement || placement->rollout_revision == kv->mod_revision)
 		return;
+	errno = 0; /* Only errno distinguishes a lack of memory from a damaged record. */
 	rollout_read(kv->value, &rollout);
+	if (!rollout.sequence && errno == ENOMEM) {
+		controller->has_failed = true;
+		return;
+	}
 	/* Another controller may have released objects that the watch has not reported here. */
 	placement->is_verified &= rollout.sequence == placement->rollout.sequence;
 	if (rollout_concerns_sites(&placement->rollout, &rollout))

@@ -3,6 +3,8 @@
 
 #include "sync/fleet/objects/object_kind.h"
 
+#include <errno.h>
+
 /* A missing or damaged record approves nothing.  NULL: the read failed. */
 static json_t *read_record(struct fleet_controller *controller, struct workspace *work,
 			   const char *placement, struct kv *ret_stored)
@@ -14,7 +16,12 @@ static json_t *read_record(struct fleet_controller *controller, struct workspace
 	if (!kv)
 		return NULL;
 	*ret_stored = *kv;
+	errno = 0; /* Jansson can report a failed allocation as a syntax error. */
 	record = stored_json_parse(kv->value);
+	if (!record && errno == ENOMEM) {
+		controller->has_failed = true;
+		return NULL;
+	}
 	if (!json_is_object(record)) {
 		json_decref(record);
 		record = json_object();

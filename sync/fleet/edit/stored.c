@@ -146,11 +146,12 @@ struct bytes stored_json_print(struct workspace *work, const json_t *object)
 	size_t size = object ? json_dumpb(object, NULL, 0, flags) : 0;
 	char *text = workspace_array(work, size, 1);
 
-	if (!size || !text) {
+	/* Each pass allocates, so the second can fail too. */
+	if (!size || !text || json_dumpb(object, text, size, flags) != size) {
 		work->failed = true;
 		return BYTES_LITERAL("");
 	}
-	return bytes_of(text, json_dumpb(object, text, size, flags));
+	return bytes_of(text, size);
 }
 
 double stored_quantity(const char *text)

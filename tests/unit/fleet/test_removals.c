@@ -2,6 +2,9 @@
 /* test_removals.c - deletions and recreations at connected and returning sites. */
 #include "tests/unit/fleet/hub_backup.h"
 
+#include <errno.h>
+#include <stdlib.h>
+
 #define CLAIM "persistentvolumeclaims/shop/data"
 #define DB "statefulsets/shop/db"
 
@@ -188,6 +191,96 @@ static void an_approval_after_a_restore_of_the_hub_covers_all_sites(void **state
 	assert_string_equal(database_at(OSLO, "spec.serviceName"), "b");
 }
 
+/* --- failed allocations in Jansson ------------------------------------------------------------ */
+
+#define PADDING_BYTES 3000
+
+static int countdown; /* the allocation that reduces it to 0 fails */
+
+static void *failing_malloc(size_t size)
+{
+	if (--countdown)
+		return malloc(size);
+	errno = ENOMEM;
+	return NULL;
+}
+
+static void *failing_malloc_of_padding(size_t size)
+{
+	return size / 100 == PADDING_BYTES / 100 ? failing_malloc(size) : malloc(size);
+}
+
+/* Adds a long string to the record, and restarts the controller, which fails once to parse it. */
+static void fail_to_parse(const char *key)
+{
+	const char *members = (const char *)hub_get(key).data + 1;
+
+	hub_put(key,
+		workspace_format(&work, "{\"padding\":\"%*s\",%s", PADDING_BYTES, "", members));
+	hub_restart_controller();
+	countdown = 1;
+	json_set_alloc_funcs(failing_malloc_of_padding, free);
+}
+
+static void assert_allocation_failed(void)
+{
+	json_set_alloc_funcs(malloc, free);
+	assert_true(countdown <= 0);
+}
+
+static void a_lack_of_memory_does_not_delete_orphaned_dependents(void **state)
+{
+	(void)state;
+	begin_with_database();
+	delete_and_orphan();
+	settle();
+	assert_true(approve());
+	settle();
+	fail_to_parse(FLEET_REMOVALS "shop");
+	connect_berlin(true);
+	settle();
+	assert_allocation_failed();
+	assert_true(hub_get(BERLIN DB).size);
+	assert_contains((const char *)hub_get(BERLIN DB).data, "\"orphan\"");
+}
+
+static void a_lack_of_memory_does_not_lose_a_rollout_or_placement(void **state)
+{
+	(void)state;
+	begin_with_database();
+	hub_put(FLEET_OBJECTS DB, NO_OBJECT);
+	fail_to_parse(FLEET_ROLLOUTS "shop");
+	settle();
+	assert_allocation_failed();
+	assert_string_equal(settle(), "NeedsApproval");
+	assert_true(approve());
+	fail_to_parse(SHOP);
+	settle();
+	assert_allocation_failed();
+	assert_int_equal(hub_get(OSLO DB).size, 0);
+}
+
+static void a_lack_of_memory_does_not_empty_a_record(void **state)
+{
+	json_t *record = stored_json_parse(JSON("{'a':1}"));
+	int round = 0;
+
+	(void)state;
+	do {
+		struct workspace own;
+		struct bytes text;
+
+		workspace_init(&own);
+		countdown = ++round;
+		json_set_alloc_funcs(failing_malloc, free);
+		text = stored_json_print(&own, record);
+		json_set_alloc_funcs(malloc, free);
+		assert_true(own.failed ? countdown <= 0 : slice_is(text, "{\"a\":1}"));
+		workspace_fini(&own);
+	} while (countdown <= 0);
+	json_decref(record);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -199,6 +292,9 @@ int main(void)
 		cmocka_unit_test(an_orphaning_deletion_orphans_at_every_site),
 		cmocka_unit_test(an_undone_orphaning_does_not_apply_to_a_later_deletion),
 		cmocka_unit_test(an_object_that_cannot_be_decoded_is_not_ready),
+		cmocka_unit_test(a_lack_of_memory_does_not_delete_orphaned_dependents),
+		cmocka_unit_test(a_lack_of_memory_does_not_lose_a_rollout_or_placement),
+		cmocka_unit_test(a_lack_of_memory_does_not_empty_a_record),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);
