@@ -136,7 +136,7 @@ static bool has_data_from_before_join(const struct pair_core *core)
 	const struct member_record *member = &core->state.member;
 
 	return !member->facts.epoch && member->history.release.at &&
-	       snapshot_install_is_due(core->data_dir) &&
+	       snapshot_install_may_be_due(core->data_dir) &&
 	       unused_store_may_have_data(core->data_dir);
 }
 

@@ -2,6 +2,7 @@
 #include "shim/pair/repair/offline.h"
 
 #include "shim/base/log.h"
+#include "shim/base/user_path.h"
 #include "shim/pair/lineage/ancestry.h"
 #include "shim/pair/membership/unused_store.h"
 #include "shim/pair/repair/decision.h"
@@ -355,17 +356,21 @@ enum err repair_rebuild(const struct rebuild_options *options, struct check_repo
 	struct member_repair repair = {.data_dir = options->data_dir, .manual = options};
 	struct pair_history *history = &repair.state.member.history;
 	struct rebuild_options own = *options;
-	char path[PATH_MAX], ignored[PROBLEM_BYTES] = "";
+	char path[PATH_MAX], why[PROBLEM_BYTES] = "";
 	struct rebuild_donor donors[2];
-	enum err e;
+	enum err e = open_member(&repair, why);
 
-	if (open_member(&repair, ignored))
+	/* Without the state, the repair would ignore the donor and the newest known revision. */
+	if ((e == ERR_STORAGE || e == ERR_NOMEM) && !options->is_dry_run)
+		return problem_say(problem, e, "%.400s. Nothing was changed",
+				   why[0] ? why : "out of memory");
+	if (e)
 		return rebuild_database(options, report, ret_outcome, problem);
 	assert(options->donor_count <= 1);
 	if (options->donor_count)
 		donors[0] = options->donors[0];
 	donors[own.donor_count] = peer_donor(&repair, path);
-	own.donor_count += !access(path, F_OK);
+	own.donor_count += user_path_may_exist(path);
 	own.donors = donors;
 	own.known_head = known_head(&repair);
 	own.finish = finish_manual;
@@ -409,8 +414,8 @@ enum err repair_lead_after_loss(const struct rebuild_options *options, char prob
 	if (e)
 		return e;
 	e = datadir_lock(data_dir, &lock_fd, problem);
-	is_empty =
-		!e && !snapshot_install_is_due(data_dir) && !unused_store_may_have_data(data_dir);
+	is_empty = !e && !snapshot_install_may_be_due(data_dir) &&
+		   !unused_store_may_have_data(data_dir);
 	if (is_empty) {
 		remove_empty_database(data_dir);
 		state.member.history.repair.standing = STANDING_BEST_COPY;

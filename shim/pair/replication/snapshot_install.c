@@ -4,6 +4,7 @@
 #include "shim/base/log.h"
 #include "shim/base/loss_note.h"
 #include "shim/base/problem.h"
+#include "shim/base/user_path.h"
 #include "shim/store/files/backup.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/seen.h"
@@ -75,6 +76,14 @@ bool snapshot_install_is_due(const char *data_dir)
 
 	snprintf(path, sizeof(path), "%s/" COPY_NAME, data_dir);
 	return !access(path, F_OK);
+}
+
+bool snapshot_install_may_be_due(const char *data_dir)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/" COPY_NAME, data_dir);
+	return user_path_may_exist(path);
 }
 
 enum err snapshot_install(const char *data_dir, bool keeps_former,

@@ -4,6 +4,7 @@
 #include "api/proto/pair_lineage.pb-c.h"
 #include "shim/pair/divergence/demote.h"
 #include "shim/pair/membership/membership.h"
+#include "shim/pair/pair.h"
 #include "shim/pair/repair/donor.h"
 #include "shim/pair/repair/offline.h"
 #include "tests/lib/store_rig.h"
@@ -131,6 +132,62 @@ static void test_a_member_with_data_does_not_recover_as_an_empty_one(void **stat
 		rig_copy_file(rig.dir, ".", "kedge.db");
 		FAILING(repair_lead_after_loss(&options, problem));
 		assert_true(text_is("kedge.db", "SQLite format 3"));
+	}
+}
+
+static void test_a_member_with_a_full_copy_does_not_recover_as_an_empty_one(void **state)
+{
+	const struct rebuild_options options = {.data_dir = ".", .accepted = ~0U};
+
+	(void)state;
+	for (failing_start(FAIL_FILES); failing_next();) {
+		assert_int_equal(join(), ERR_OK);
+		text_write("kedge.db.copy", "copy");
+		FAILING(repair_lead_after_loss(&options, problem));
+	}
+}
+
+/* Only a test with a donor may reach a rebuild. */
+WRAP(rebuild_database, enum err,
+     (const struct rebuild_options *options, struct check_report *report,
+      struct rebuild_outcome *ret_outcome, const char *why))
+{
+	(void)report, (void)ret_outcome, (void)why;
+	assert_int_equal(options->donor_count, 1);
+	return ERR_OK;
+}
+
+static void test_a_manual_repair_does_not_overlook_the_pair_or_its_donor(void **state)
+{
+	const struct rebuild_options options = {.data_dir = "."};
+	struct rebuild_outcome outcome = {0};
+
+	(void)state;
+	for (failing_start(FAIL_ANY); failing_next();) {
+		assert_int_equal(join(), ERR_OK);
+		text_write(REPAIR_DONOR, "database");
+		FAILING(repair_rebuild(&options, NULL, &outcome, problem));
+	}
+}
+
+static void test_the_first_full_copy_keeps_the_data_from_before_the_join(void **state)
+{
+	static const struct pair_hooks hooks;
+	struct pair_state joined;
+	struct ha_pair *pair;
+
+	(void)state;
+	for (failing_start(FAIL_FILES); failing_next(); pair_close(pair)) {
+		assert_int_equal(join(), ERR_OK);
+		assert_int_equal(pair_state_open(".", &joined, problem), ERR_OK);
+		joined.member.history.release.at = 1;
+		assert_int_equal(pair_state_write(&joined, problem), ERR_OK);
+		pair_state_close(&joined);
+		text_write("kedge.db", "data");
+		text_write("kedge.db.copy", "copy");
+		FAILING(pair_open(".", &hooks, &pair, problem));
+		assert_true(text_is("kedge.db", "data") || text_is("kedge.db.left-1", "data") ||
+			    text_is("kedge.db.left-2", "data"));
 	}
 }
 
@@ -409,6 +466,9 @@ int main(void)
 		failing_test(test_a_join_replaces_no_data_identity_or_membership),
 		failing_test(test_a_member_that_has_left_is_no_clone_of_its_peer),
 		failing_test(test_a_member_with_data_does_not_recover_as_an_empty_one),
+		failing_test(test_a_member_with_a_full_copy_does_not_recover_as_an_empty_one),
+		failing_test(test_a_manual_repair_does_not_overlook_the_pair_or_its_donor),
+		failing_test(test_the_first_full_copy_keeps_the_data_from_before_the_join),
 		failing_test(test_diverged_data_is_released_only_after_it_was_saved),
 		failing_test(test_only_a_complete_merge_makes_the_file_unnecessary),
 		failing_test(test_a_member_without_surplus_waits_until_the_leader_knows_its_head),
