@@ -220,14 +220,9 @@ X509 *tls_certificate(const struct tls_session *session)
 bool tls_is_revoked(const struct tls_context *context, const struct tls_session *session)
 {
 	X509 *own = SSL_get0_peer_certificate(session->ssl);
-	STACK_OF(X509) *sent = own ? sk_X509_new_null() : NULL;
-	bool is_revoked = false;
 
-	if (sent && sk_X509_push(sent, own))
-		is_revoked = tls_find_revoked(context, sent) ||
-			     tls_find_revoked(context, SSL_get_peer_cert_chain(session->ssl));
-	sk_X509_free(sent);
-	return is_revoked;
+	return own && (tls_lists_as_revoked(context, own) ||
+		       tls_find_revoked(context, SSL_get_peer_cert_chain(session->ssl)));
 }
 
 static void append_name(char *list, size_t list_bytes, const char *name)

@@ -5,6 +5,7 @@
 
 #include "shim/base/log.h"
 
+#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <stdio.h>
@@ -170,10 +171,20 @@ static SSL_CTX *make_ssl(struct tls_context *context, char *problem)
 
 /* --- on the thread aside ---------------------------------------------------------------------- */
 
+/* Makes the next look repeat a load that did not fail because of a file's contents. */
+static void retry_if_transient(struct tls_file *file)
+{
+	if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == EIO)
+		file->seen = (struct stat){0};
+}
+
 static void read_revocations(struct tls_files *files)
 {
 	tls_free_revocations(files->revocations);
+	errno = 0;
 	files->revocations = tls_load_revocations(files->crl.path);
+	if (!files->revocations)
+		retry_if_transient(&files->crl);
 	files->has_revocations = true;
 }
 
@@ -219,10 +230,13 @@ static void look(void *argument)
 	if (!has_changed)
 		return;
 	SSL_CTX_free(files->ssl);
+	errno = 0;
 	files->ssl = make_ssl(context, files->problem);
 	files->has_failed = !files->ssl;
 	if (files->ssl)
 		read_expiry(files);
+	else
+		retry_if_transient(&files->cert);
 }
 
 /* --- and back --------------------------------------------------------------------------------- */

@@ -77,6 +77,7 @@ void tls_context_refresh(struct tls_context *context);
 /* Judges a client: its chain, the revocation list, the allowed host names.  Takes the place of
  * OpenSSL's verification. */
 int tls_verify_client(X509_STORE_CTX *asked, void *unused);
+bool tls_lists_as_revoked(const struct tls_context *context, X509 *certificate);
 /* Of all that the client sent; NULL where the list is not there or names none. */
 X509 *tls_find_revoked(const struct tls_context *context, STACK_OF(X509) * sent);
 /* PEM or DER, one list or several; NULL when there is none that can be read. */

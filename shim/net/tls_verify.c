@@ -71,6 +71,11 @@ static bool is_revoked(STACK_OF(X509_CRL) * revocations, X509 *certificate)
 	return false;
 }
 
+bool tls_lists_as_revoked(const struct tls_context *context, X509 *certificate)
+{
+	return is_revoked(context->revocations, certificate);
+}
+
 /* --- allowed names ---------------------------------------------------------------------------- */
 
 /* The certificate must be valid for one of them by its alternative names; the common name does not

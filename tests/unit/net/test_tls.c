@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/net/client.h"
 
-#include "shim/net/tls.h"
+#include "shim/net/tls_internal.h"
 #include "tests/unit/net/certs.h"
 
 #include <openssl/err.h>
 #include <signal.h>
+#include <sys/resource.h>
 
 /* If changed files cannot be read within 100 ms, a connection gets the old ones.  On a busy machine
  * that would happen at random, so these tests allow more time. */
@@ -494,6 +495,32 @@ static void test_revocation_list_is_read_again(void **state)
 	assert_false(is_served_to(world, &world->client));
 }
 
+static void test_files_are_read_again_after_a_lack_of_descriptors(void **state)
+{
+	struct world *world = *state;
+	char problem[SERVER_PROBLEM_BYTES];
+	struct tls_context *context;
+	struct rlimit limit;
+	const SSL_CTX *old;
+
+	world->config.tls.crl_file = world->crl_file;
+	revocations_write(&world->ca, -1, world->crl_file);
+	assert_int_equal(tls_context_new(&world->config.tls, NULL, &context, problem), ERR_OK);
+	old = context->ssl;
+	wait_for_new_time_stamp();
+	revocations_write(&world->ca, 3, world->crl_file);
+	identity_write(&world->client, world->cert_file, world->key_file);
+	assert_false(getrlimit(RLIMIT_NOFILE, &limit));
+	assert_false(setrlimit(RLIMIT_NOFILE, &(struct rlimit){3, limit.rlim_max}));
+	tls_context_look(context);
+	assert_false(setrlimit(RLIMIT_NOFILE, &limit));
+	assert_true(!context->revocations && context->ssl == old);
+	assert_true(tls_context_look(context) && context->revocations);
+	assert_ptr_not_equal(context->ssl, old);
+	assert_false(tls_context_look(context));
+	tls_context_free(context);
+}
+
 /* Also of a certificate that was good when the connection began. */
 static void test_who_is_revoked_loses_the_connection(void **state)
 {
@@ -754,6 +781,7 @@ int main(void)
 		T(test_failure_names_reason_and_client),
 		T(test_trusted_ca_alone_asks_for_a_certificate),
 		T(test_revocation_list_is_read_again),
+		T(test_files_are_read_again_after_a_lack_of_descriptors),
 		T(test_who_is_revoked_loses_the_connection),
 		T(test_allowed_hostnames),
 		T(test_allowed_hostname_may_be_an_address),
