@@ -10,7 +10,7 @@
 
 #define COPY_NAME STORE_DB_NAME ".copy"
 
-bool snapshot_install_is_due(const char *data_dir); /* a complete copy is waiting */
+bool snapshot_install_is_due(const char *data_dir);	/* a complete copy is waiting */
 bool snapshot_install_may_be_due(const char *data_dir); /* also true after a disk error */
 /* Call it before store_open(), while no server uses the directory.  It does nothing if there is no
  * copy.  After a crash, the next start completes the installation.  With keeps_former, the old
