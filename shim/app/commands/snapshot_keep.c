@@ -22,8 +22,8 @@
 #define SLACK_SHARE 16 /* The database may grow between its measurement and the save. */
 
 /* A machine without a clock battery can show the same time twice, so a name that is taken is
- * skipped. */
-static bool choose_path(struct snapshot_rotation *rotation)
+ * skipped.  Returns why no name is known to be free, or NULL. */
+static const char *choose_path(struct snapshot_rotation *rotation)
 {
 	time_t now = time(NULL);
 	struct stat status;
@@ -34,18 +34,19 @@ static bool choose_path(struct snapshot_rotation *rotation)
 		if (!gmtime_r(&now, &date) || !strftime(name, sizeof(name), NAME_FORMAT, &date) ||
 		    snprintf(rotation->path, PATH_MAX, "%s/%s", rotation->directory, name) >=
 			    PATH_MAX)
-			return false;
+			return "the path is too long";
 		now++;
 	} while (!lstat(rotation->path, &status));
-	return true;
+	return errno == ENOENT ? NULL : strerror(errno);
 }
 
 static bool prepare_directory(struct snapshot_rotation *rotation)
 {
 	const char *directory = rotation->directory;
+	const char *problem = choose_path(rotation);
 
-	if (!choose_path(rotation)) {
-		verb_cannot("the path is too long", "save a snapshot in %s", directory);
+	if (problem) {
+		verb_cannot(problem, "save a snapshot in %s", directory);
 		return false;
 	}
 	if (rotation->is_dry_run)

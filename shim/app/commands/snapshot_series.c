@@ -21,6 +21,7 @@
 #define ORDER_BYTES ((size_t)(SNAPSHOTS_KEPT_MAX + SNAPSHOTS_PROTECTED_MAX) * 48)
 #define CHECKSUM_FORMAT "crc32c %08x\n"
 #define CHECKSUM_BYTES 16
+#define DAMAGE_UNKNOWN UINT32_MAX
 
 /* The loss note, and the databases that a repair or a pair has given up (set_aside.h). */
 #define TRACE_PATTERN                                                                              \
@@ -122,6 +123,8 @@ void snapshot_series_write(const struct snapshot_series *series)
 
 /* --- protection ------------------------------------------------------------------------------- */
 
+/* An error counts as damage.  Its value is constant, so that a lasting error protects only one
+ * snapshot and does not displace the other protected ones. */
 static uint32_t damage_of(const char *data_dir)
 {
 	DIR *directory = opendir(data_dir);
@@ -129,14 +132,22 @@ static uint32_t damage_of(const char *data_dir)
 	uint32_t damage = 0;
 	struct stat file;
 
-	if (!directory)
-		return 0;
-	while ((entry = readdir(directory)))
-		if (!fnmatch(TRACE_PATTERN, entry->d_name, FNM_EXTMATCH) &&
-		    !fstatat(dirfd(directory), entry->d_name, &file, 0))
+	while (directory && (errno = 0, entry = readdir(directory))) {
+		if (fnmatch(TRACE_PATTERN, entry->d_name, FNM_EXTMATCH))
+			continue;
+		if (!fstatat(dirfd(directory), entry->d_name, &file, 0))
 			damage += crc32c((uint32_t)(file.st_mtim.tv_sec ^ file.st_mtim.tv_nsec),
 					 bytes_of_string(entry->d_name));
-	closedir(directory);
+		else if (errno != ENOENT)
+			break;
+	}
+	if (errno && errno != ENOENT) {
+		plain_line(stderr, "kedge: warning: cannot check %s for signs of data loss: %s",
+			   data_dir, strerror(errno));
+		damage = DAMAGE_UNKNOWN;
+	}
+	if (directory)
+		closedir(directory);
 	return damage;
 }
 

@@ -129,6 +129,8 @@ WRAP_FILE(stat, int, (const char *path, struct stat *status), (path, status))
 WRAP_FILE(lstat, int, (const char *path, struct stat *status), (path, status))
 WRAP_FILE(access, int, (const char *path, int mode), (path, mode))
 WRAP_FILE(fstat, int, (int fd, struct stat *status), (fd, status))
+WRAP_FILE(fstatat, int, (int fd, const char *name, struct stat *status, int flags),
+	  (fd, name, status, flags))
 WRAP_FILE(chown, int, (const char *path, uid_t user, gid_t group), (path, user, group))
 WRAP_FILE(fchown, int, (int fd, uid_t user, gid_t group), (fd, user, group))
 WRAP_FILE(flock, int, (int fd, int operation), (fd, operation))

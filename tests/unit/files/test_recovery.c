@@ -136,6 +136,46 @@ static void test_a_rotation_always_leaves_an_intact_snapshot(void **state)
 	}
 }
 
+static time_t frozen_time;
+
+WRAP(time, time_t, (time_t *ret_now))
+{
+	return frozen_time && !ret_now ? frozen_time : real_time(ret_now);
+}
+
+static void test_a_rotation_never_chooses_the_name_of_an_existing_snapshot(void **state)
+{
+	(void)state;
+	frozen_time = 1577836800; /* the date in the name of OLDER */
+	for (failing_start(FAIL_FILES); failing_next();) {
+		struct snapshot_rotation rotation = {.directory = ".", .data_dir = "data"};
+
+		rig_copy_file(source.dir, "data", "kedge.db");
+		rig_copy_file(source.dir, ".", OLDER);
+		if (!FAILING(!snapshot_rotation_begin(&rotation, 0)))
+			assert_string_equal(rotation.path, "./kedge-20200101T000001Z.db");
+		snapshot_rotation_fini(&rotation);
+	}
+	frozen_time = 0;
+}
+
+static void test_a_disk_error_does_not_hide_damage_from_a_rotation(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_FILES); failing_next();) {
+		struct snapshot_series series;
+
+		rig_copy_file(source.dir, ".", OLDER);
+		text_write("kedge.db.corrupt", "set aside by a repair");
+		assert_true(snapshot_series_load(&series, "."));
+		failing_arm();
+		snapshot_series_add(&series, NEWER, ".", series.list[0].cluster_id);
+		failing_disarm(0);
+		assert_true(series.list[0].is_protected);
+		snapshot_series_fini(&series);
+	}
+}
+
 /* The donor has the damaged value, so no loss is necessary. */
 static void repair_with_failures(unsigned calls, unsigned accepted)
 {
@@ -313,6 +353,8 @@ int main(void)
 		failing_test(test_a_restore_leaves_all_data_or_no_database),
 		failing_test(test_a_restore_never_touches_an_existing_database),
 		failing_test(test_a_rotation_always_leaves_an_intact_snapshot),
+		failing_test(test_a_rotation_never_chooses_the_name_of_an_existing_snapshot),
+		failing_test(test_a_disk_error_does_not_hide_damage_from_a_rotation),
 		failing_test(test_a_repair_on_a_failing_disk_is_exact_or_keeps_the_database),
 		failing_test(test_a_repair_does_not_take_a_lack_of_memory_for_a_loss),
 		failing_test(test_a_donor_in_the_format_of_etcd_is_converted_completely_or_refused),
