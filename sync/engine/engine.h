@@ -88,6 +88,9 @@ struct engine_host {
 	void (*send)(void *context, struct engine_peer *peer, struct bytes message);
 	/* Submits to the store; when the op is done the host calls engine_done() on its thread. */
 	enum err (*submit)(void *context, struct op *op);
+	/* Called on the writer.  While it returns true, jobs fail with NOT_LEADER, but the engine
+	 * can still stop.  May be NULL. */
+	bool (*are_writes_blocked)(void);
 	int64_t (*now_ms)(void *context); /* monotonic */
 	uint64_t (*random)(void *context);
 	/* For how long nothing big has been on its way to or from the peer: what is waited for may

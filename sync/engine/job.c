@@ -44,8 +44,12 @@ static enum err run(struct apply *store, void *context)
 {
 	struct job *job = context;
 	struct space_apply apply = {&job->engine->stamper->space, store};
+	const struct engine_host *host = &job->engine->config.host;
 	enum err e;
 
+	/* After a pair's jump, a record would make own_end() claim the other member's revisions. */
+	if (!job->steps.is_last && host->are_writes_blocked && host->are_writes_blocked())
+		return ERR_NOT_LEADER;
 	definition_forget(&job->engine->stamper->definition);
 	e = job->steps.run(job, &apply);
 	if (e && err_is_fault(e))

@@ -9,7 +9,7 @@
  * The watermark tells the next engine whose history the store has.  After FOLLOWS it says that the
  * other member ran the site, so the identity is kept.  After sync_daemon_doubt() the watermark is
  * removed, so the next engine takes a new identity.  The old engines stop as for FOLLOWS, and
- * cannot write a watermark until then.
+ * cannot write a watermark or a record until then.
  *
  * Threads: the daemon's loop. */
 #ifndef SYNC_HOST_PAIR_ROLE_H

@@ -255,6 +255,7 @@ static void fill_engine_config(struct sync_site *site)
 		.host = {.context = site,
 			 .send = host_send,
 			 .submit = host_submit,
+			 .are_writes_blocked = watermark_is_blocked,
 			 .now_ms = host_now_ms,
 			 .random = host_random,
 			 .quiet_ms = host_quiet_ms,

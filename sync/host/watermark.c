@@ -15,9 +15,9 @@
 
 #define WATERMARK_FILE_BYTES_MAX 4096
 
-/* Guards `is_blocked`, and is held while a file changes. */
+/* Held while `is_blocked` or a file changes. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static bool is_blocked;
+static _Atomic bool is_blocked;
 
 enum err watermark_file_init(struct watermark_file *file, const char *data_dir, const char *name)
 {
@@ -100,6 +100,11 @@ void watermark_block_writes(bool blocks)
 	pthread_mutex_lock(&lock);
 	is_blocked = blocks;
 	pthread_mutex_unlock(&lock);
+}
+
+bool watermark_is_blocked(void)
+{
+	return is_blocked;
 }
 
 enum err watermark_yield(struct watermark_file *file)

@@ -31,6 +31,7 @@ enum err watermark_write(struct watermark_file *file, struct bytes watermark);
 /* While blocked, every watermark_write() of this process fails with NOT_LEADER.  Waits for a write
  * that is in progress. */
 void watermark_block_writes(bool blocks);
+bool watermark_is_blocked(void);
 
 /* Another server has the site's identity and its history from now on, and this store follows it:
  * should it go on in its place, the file says nothing against it (engine_config.is_handed_over). */

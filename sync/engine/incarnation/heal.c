@@ -367,11 +367,13 @@ static enum err find_newest_own(struct engine *engine, int64_t *ret_revision)
  * Files that were copied back have no such mark.  If the engines of a hub share the store, another
  * one may have moved the head since, over revisions that this one had used before the restore.  Its
  * vector must not include those, or its peers would drop their values as superseded.  The same
- * holds for a member of a pair that has just jumped over the revisions of the other member. */
+ * holds for a member of a pair that has jumped over the revisions of the other member.  Its head
+ * may have moved again since, for example when a lease expired. */
 static enum err own_end(struct engine *engine, int64_t *ret_end)
 {
 	bool shares_store = engine->config.stampers && engine->config.ledger.is_hub;
-	bool may_have_jumped = store_compacted(engine->store) >= store_settled(engine->store);
+	bool may_have_jumped = engine->config.turn ||
+			       store_compacted(engine->store) >= store_settled(engine->store);
 	int64_t restored = store_restored(engine->store);
 	int64_t whole = engine->clock.groups[GROUP_CORE].base_revision;
 	bool is_marked = restored && restored >= whole;

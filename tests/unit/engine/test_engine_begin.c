@@ -397,12 +397,88 @@ static void test_without_a_word_it_is_a_copy(void **state)
 	rig_free(&rig);
 }
 
+static bool always(void)
+{
+	return true;
+}
+
+/* Member 2 has sent a write to the hub.  Member 1 lacks it, and has jumped over its revision. */
+static void promote_unfenced(struct engine_rig *rig)
+{
+	struct rig_site *promoted = &rig->sites[1];
+
+	set_up(rig, 1, 2, true);
+	rig_disconnect(rig, 0, 1);
+	rig_put(&rig->sites[2], FOLDER "b", WIDGET("second"));
+	rig_connect(rig, 0, 2);
+	rig_settle(rig);
+	rig_disconnect(rig, 0, 2);
+	rig_start(promoted);
+	promoted->engine->config.host.are_writes_blocked = always;
+	rig_do(promoted, &(struct op){.kind = OP_JUMP, .in.jump.revision = 1 << 28});
+}
+
+static void expect_writes_of_both_members(struct engine_rig *rig)
+{
+	rig->sites[1].watermark_bytes = 0;
+	be_a_box(&rig->sites[1], 3);
+	rig_connect(rig, 0, 1);
+	rig_settle(rig);
+	assert_non_null(rig_get(&rig->sites[0], FOLDER "a"));
+	assert_non_null(rig_get(&rig->sites[0], FOLDER "b"));
+	rig_expect_same(&rig->sites[0], &rig->sites[1]);
+	rig_free(rig);
+}
+
+static void test_a_local_write_after_a_promotion_claims_no_skipped_revision(void **state)
+{
+	struct engine_rig rig;
+
+	(void)state;
+	promote_unfenced(&rig);
+	rig_put(&rig.sites[1], "/registry/masterleases/a", "not replicated");
+	rig_delete(&rig.sites[1], "/registry/masterleases/a");
+	expect_writes_of_both_members(&rig);
+}
+
+/* Like the fold in upkeep.c, once the sweep has reached the jump. */
+static enum err fold_at_head(struct job *job, struct space_apply *apply)
+{
+	return clock_put_base(apply, &job->engine->clock, GROUP_CORE, space_revision(apply) - 1,
+			      NULL);
+}
+
+static void test_an_old_engine_claims_no_skipped_revision(void **state)
+{
+	const struct job_steps steps = {.run = fold_at_head};
+	struct engine_rig rig;
+
+	(void)state;
+	promote_unfenced(&rig);
+	job_add(job_new(rig.sites[1].engine, &steps, sizeof(struct job)));
+	expect_writes_of_both_members(&rig);
+}
+
+static void test_an_engine_stops_while_its_writes_are_blocked(void **state)
+{
+	struct engine_rig rig;
+
+	(void)state;
+	rig_new_twin(&rig, 1, 1);
+	rig.sites[1].engine->config.host.are_writes_blocked = always;
+	rig_stop(&rig.sites[1]); /* asserts that it has stopped */
+	rig_free(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_who_takes_over_is_welcome_at_once),
 		cmocka_unit_test(test_who_led_before_has_no_say),
 		cmocka_unit_test(test_without_a_word_it_is_a_copy),
+		cmocka_unit_test(test_a_local_write_after_a_promotion_claims_no_skipped_revision),
+		cmocka_unit_test(test_an_old_engine_claims_no_skipped_revision),
+		cmocka_unit_test(test_an_engine_stops_while_its_writes_are_blocked),
 		cmocka_unit_test(
 			test_a_watermark_that_is_one_incarnation_late_is_no_reason_for_another),
 		cmocka_unit_test(test_an_incarnation_leaves_its_rows_to_the_next),

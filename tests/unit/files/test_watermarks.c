@@ -44,7 +44,7 @@ static enum err write_after_promotion(bool is_hub)
 	sync_daemon_pair(&member, &(struct sync_pair){.number = 1});
 	assert_int_equal(sync_daemon_doubt(&member), ERR_OK);
 	assert_int_equal(write_watermark(), ERR_NOT_LEADER);
-	assert_true(are_removed());
+	assert_true(are_removed() && watermark_is_blocked());
 	member.leading.again.fn(&member.leading.again);
 	return write_watermark();
 }
