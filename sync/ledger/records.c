@@ -14,7 +14,7 @@ static const char *const prefixes[] = {
 	[RECORD_SIBLINGS] = "siblings/", [RECORD_JOURNAL] = "journal/",
 	[RECORD_DUE] = "due/",		 [RECORD_LOCAL] = "local/",
 	[RECORD_DELIVER] = "deliver/",	 [RECORD_STAGED] = "staged:",
-	[RECORD_NEEDS] = "needs:",	 [RECORD_WITHDRAWN] = "withdrawn/",
+	[RECORD_NEEDS] = "needs:",	 [RECORD_WITHDRAWN] = "withdrawn:",
 	[RECORD_INTACT] = "intact:",
 };
 
