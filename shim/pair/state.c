@@ -3,6 +3,7 @@
 
 #include "api/proto/pair.pb-c.h"
 #include "shim/base/small_file.h"
+#include "shim/base/user_path.h"
 #include "shim/pair/record.h"
 #include "shim/store/store.h"
 
@@ -180,7 +181,7 @@ static bool exists(const char *data_dir, const char *name)
 	char path[4096];
 
 	path_of(data_dir, name, path);
-	return !access(path, F_OK);
+	return user_path_may_exist(path);
 }
 
 bool pair_state_is_expected(const char *data_dir)

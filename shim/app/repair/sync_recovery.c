@@ -67,7 +67,7 @@ static void find_role(struct server_files *server)
 	server->is_site = file_bytes(server, "sync/" IDENTITY_FILE) >= 0;
 	server->is_hub = file_bytes(server, "sync/sites.txt") >= 0;
 	server->is_member = file_bytes(server, PAIR_DIRECTORY "/state") >= 0 ||
-			    pair_state_is_expected(server->data_dir);
+			    file_bytes(server, PAIR_DIRECTORY "/member") >= 0;
 }
 
 static enum err check_examined(const struct server_files *server, char *problem)

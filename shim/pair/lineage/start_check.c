@@ -13,8 +13,12 @@ enum err ancestry_before_adoption(struct pair_core *core, char problem[PAIR_PROB
 {
 	struct pair_history *history = &core->state.member.history;
 
-	if (history->is_adopting || !snapshot_install_is_due(core->data_dir))
+	if (history->is_adopting || !snapshot_install_may_be_due(core->data_dir))
 		return ERR_OK;
+	if (!snapshot_install_is_due(core->data_dir))
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot access %.300s/" COPY_NAME ". Check the disk",
+				   core->data_dir);
 	history->is_adopting = true;
 	return pair_state_write(&core->state, problem);
 }

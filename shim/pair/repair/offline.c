@@ -287,7 +287,7 @@ bool repair_is_suspension_due(const char *data_dir, const struct repair_notes *n
 
 	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, data_dir);
 	snprintf(wal, sizeof(wal), "%s/" STORE_DB_NAME "-wal", data_dir);
-	return notes->is_suspended && (!access(path, F_OK) || !access(wal, F_OK));
+	return notes->is_suspended && (user_path_may_exist(path) || user_path_may_exist(wal));
 }
 
 bool repair_starts_suspended(const char *data_dir)

@@ -90,7 +90,7 @@ static enum err finish(struct snapshot_receiver *snapshot)
 static void notify(struct snapshot_receiver *snapshot, enum err e)
 {
 	struct replication *stream = snapshot->stream;
-	bool is_named = snapshot_install_is_due(stream->config.data_dir);
+	bool is_named = snapshot_install_may_be_due(stream->config.data_dir);
 
 	pthread_mutex_lock(&stream->lock);
 	stream->events.is_copied = !e;

@@ -188,6 +188,23 @@ static void test_the_first_full_copy_keeps_the_data_from_before_the_join(void **
 		FAILING(pair_open(".", &hooks, &pair, problem));
 		assert_true(text_is("kedge.db", "data") || text_is("kedge.db.left-1", "data") ||
 			    text_is("kedge.db.left-2", "data"));
+		assert_true(pair_state_read(".", &joined.member));
+		assert_true(joined.member.history.is_adopting || !text_is("kedge.db", "copy"));
+	}
+}
+
+static void test_a_disk_error_does_not_let_a_suspended_member_serve(void **state)
+{
+	const struct repair_notes notes = {.is_suspended = true};
+
+	(void)state;
+	for (failing_start(FAIL_FILES); failing_next();) {
+		assert_int_equal(join(), ERR_OK);
+		unlink("pair/member"); /* Older releases did not write this marker. */
+		text_write("kedge.db", "data");
+		failing_arm();
+		assert_true(pair_is_configured(".") && repair_is_suspension_due(".", &notes));
+		failing_disarm(0);
 	}
 }
 
@@ -468,6 +485,7 @@ int main(void)
 		failing_test(test_a_member_with_data_does_not_recover_as_an_empty_one),
 		failing_test(test_a_member_with_a_full_copy_does_not_recover_as_an_empty_one),
 		failing_test(test_a_manual_repair_does_not_overlook_the_pair_or_its_donor),
+		failing_test(test_a_disk_error_does_not_let_a_suspended_member_serve),
 		failing_test(test_the_first_full_copy_keeps_the_data_from_before_the_join),
 		failing_test(test_diverged_data_is_released_only_after_it_was_saved),
 		failing_test(test_only_a_complete_merge_makes_the_file_unnecessary),
