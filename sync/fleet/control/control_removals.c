@@ -7,9 +7,9 @@
 
 /* A missing or damaged record approves nothing.  NULL: the read failed. */
 static json_t *read_record(struct fleet_controller *controller, struct workspace *work,
-			   const char *placement, struct kv *ret_stored)
+			   const struct tracked_placement *placement, struct kv *ret_stored)
 {
-	struct bytes key = workspace_format(work, FLEET_REMOVALS "%s", placement);
+	struct bytes key = workspace_format(work, FLEET_REMOVALS "%s", placement->name);
 	const struct kv *kv = control_get(controller, work, &key, 1, 0);
 	json_t *record;
 
@@ -25,6 +25,10 @@ static json_t *read_record(struct fleet_controller *controller, struct workspace
 	if (!json_is_object(record)) {
 		json_decref(record);
 		record = json_object();
+		if (kv->mod_revision && !removals_note_loss(record, placement->rollout.sequence)) {
+			json_decref(record);
+			record = NULL;
+		}
 	}
 	work->failed |= !record;
 	return record;
@@ -43,12 +47,12 @@ static void write_record(struct txn_draft *draft, const struct kv *stored, json_
 void control_record_orphaning(struct fleet_controller *controller, const struct live_object *object,
 			      struct txn_draft *draft)
 {
-	const char *name = object->member.placement;
+	const struct tracked_placement *placement =
+		control_find_placement(controller, bytes_of_string(object->member.placement));
 	struct kv stored;
 	json_t *record;
 
-	if (!control_find_placement(controller, bytes_of_string(name)) ||
-	    !(record = read_record(controller, draft->work, name, &stored)))
+	if (!placement || !(record = read_record(controller, draft->work, placement, &stored)))
 		return;
 	draft->work->failed |= !removals_note_orphaning(record, object->key);
 	write_record(draft, &stored, record);
@@ -60,7 +64,7 @@ void control_record_removals(struct fleet_controller *controller,
 			     struct txn_draft *draft)
 {
 	struct kv stored;
-	json_t *record = read_record(controller, draft->work, placement->name, &stored);
+	json_t *record = read_record(controller, draft->work, placement, &stored);
 
 	if (!record)
 		return;
@@ -82,7 +86,7 @@ void control_permit_changes(struct fleet_controller *controller, struct workspac
 	if (placement->removals_sequence != placement->rollout.sequence ||
 	    placement->removals_sequence < delivery->sequence) {
 		json_decref(placement->removals);
-		placement->removals = read_record(controller, work, placement->name, &stored);
+		placement->removals = read_record(controller, work, placement, &stored);
 		placement->removals_sequence =
 			placement->removals ? placement->rollout.sequence : 0;
 	}

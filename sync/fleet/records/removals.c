@@ -6,6 +6,7 @@
 #include "sync/fleet/objects/object_kind.h"
 
 #define NAMED_MAX 4
+#define ANY_KEY BYTES_LITERAL("*")
 #define RECORD_KEYS_MAX REVISION_OBJECTS_MAX /* with the longest keys, the record has 1.3 MB */
 
 struct removal_tally {
@@ -158,6 +159,11 @@ static void trim(json_t *record)
 	}
 }
 
+bool removals_note_loss(json_t *record, int64_t sequence)
+{
+	return set_field(record, ANY_KEY, "orphaned", sequence);
+}
+
 bool removals_note_orphaning(json_t *record, struct bytes key)
 {
 	bool is_set = set_field(record, key, "orphaning", 1);
@@ -200,8 +206,11 @@ struct removal_terms removals_terms(const json_t *record, struct bytes key, int6
 {
 	int64_t approved = object_json_integer(entry_of(record, key), "approved");
 	int64_t orphaned = object_json_integer(entry_of(record, key), "orphaned");
-	bool is_superseded = approved > orphaned && approved <= to;
+	bool is_superseded;
 
+	if (!orphaned)
+		orphaned = object_json_integer(entry_of(record, ANY_KEY), "orphaned");
+	is_superseded = approved > orphaned && approved <= to;
 	/* If the newest deletion orphaned, a site that is ahead of a restored hub orphans too. */
 	return (struct removal_terms){
 		.is_approved = approved > from || fleet_mistake(RECREATE_UNAPPROVED),

@@ -23,7 +23,9 @@ struct removals {
 struct removals removals_between(struct workspace *work, const struct fleet_revision *previous,
 				 const struct fleet_revision *next, uint32_t uninstalling);
 
-/* These two edit the record, which is a JSON object.  false: out of memory. */
+/* These three edit the record, which is a JSON object.  false: out of memory.
+ * After a loss of the record, any release up to `sequence` may have orphaned any object. */
+bool removals_note_loss(json_t *record, int64_t sequence);
 bool removals_note_orphaning(json_t *record, struct bytes key);
 bool removals_note_release(json_t *record, const struct removals *removals, bool is_approved);
 

@@ -114,6 +114,29 @@ static void an_orphaning_deletion_orphans_at_every_site(void **state)
 	assert_string_equal(database_at(BERLIN, "spec.serviceName"), "b");
 }
 
+static void a_damaged_record_orphans_only_at_sites_that_are_behind(void **state)
+{
+	(void)state;
+	begin_with_database();
+	delete_and_orphan();
+	settle();
+	assert_true(approve());
+	settle();
+	hub_put(OSLO DB, NO_OBJECT);
+	hub_put(FLEET_REMOVALS "shop", BYTES_LITERAL("{damaged"));
+	hub_restart_controller();
+	hub_put(FLEET_OBJECTS "configmaps/shop/a", NO_OBJECT);
+	assert_true(hub_get(OSLO "configmaps/shop/a").size);
+	settle();
+	assert_true(approve());
+	settle();
+	assert_int_equal(hub_get(OSLO "configmaps/shop/a").size, 0);
+	connect_berlin(true);
+	settle();
+	assert_true(hub_get(BERLIN DB).size);
+	assert_contains((const char *)hub_get(BERLIN DB).data, "\"orphan\"");
+}
+
 static void an_undone_orphaning_does_not_apply_to_a_later_deletion(void **state)
 {
 	(void)state;
@@ -290,6 +313,7 @@ int main(void)
 		cmocka_unit_test(the_approval_of_a_recreation_covers_a_site_that_missed_it),
 		cmocka_unit_test(a_recreation_without_a_recorded_approval_blocks_the_site),
 		cmocka_unit_test(an_orphaning_deletion_orphans_at_every_site),
+		cmocka_unit_test(a_damaged_record_orphans_only_at_sites_that_are_behind),
 		cmocka_unit_test(an_undone_orphaning_does_not_apply_to_a_later_deletion),
 		cmocka_unit_test(an_object_that_cannot_be_decoded_is_not_ready),
 		cmocka_unit_test(a_lack_of_memory_does_not_delete_orphaned_dependents),
