@@ -167,8 +167,11 @@ static enum err read_record(struct engine *engine, struct arena *arena,
 	struct bytes value = {0};
 	enum err e = record_get(&engine->reader, record_named(RECORD), arena, &value);
 
-	if (e || !value.size || message_decode(value, arena, &message))
+	if (e || !value.size)
 		return e;
+	e = message_decode(value, arena, &message);
+	if (e) /* The next decision replaces a malformed record. */
+		return e == ERR_MALFORMED ? ERR_OK : e;
 	if (message.kind == MESSAGE_HELD_DECISION)
 		*ret_decision = message.as.held_decision;
 	message_fini(&message);
