@@ -277,17 +277,31 @@ static bool is_newer(struct bytes sealed, struct bytes stored)
 	return order > 0 || (!order && sealed.size > stored.size);
 }
 
+/* An unreadable file may have removals that a restored hub lacks, but none that is later than the
+ * file itself. */
+static bool is_later_than_file(struct bytes sealed, const char *folder)
+{
+	struct file_look file;
+	uint64_t removed_s;
+
+	file_look(folder, REVOCATIONS_FILE, &file);
+	memcpy(&removed_s, sealed.data, TIME_BYTES);
+	return file.inode && (int64_t)be64toh(removed_s) > file.modified.tv_sec;
+}
+
 enum err revocations_store(const char *data_dir, struct bytes sealed,
 			   char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer stored = BUFFER_INIT(REVOCATIONS_BYTES_MAX);
 	char folder[PATH_BYTES];
-	enum err e = ERR_OK;
+	enum err e;
 
 	if (sealed.size <= HEAD_BYTES || sealed.size > REVOCATIONS_BYTES_MAX)
 		return ERR_OK;
-	if (revocations_load(data_dir, &stored, problem) || is_newer(sealed, buffer_bytes(&stored)))
-		e = file_replace(folder_of(data_dir, folder), REVOCATIONS_FILE, sealed, problem);
+	folder_of(data_dir, folder);
+	e = revocations_load(data_dir, &stored, problem);
+	if (e ? is_later_than_file(sealed, folder) : is_newer(sealed, buffer_bytes(&stored)))
+		e = file_replace(folder, REVOCATIONS_FILE, sealed, problem);
 	buffer_fini(&stored);
 	return e;
 }
