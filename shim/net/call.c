@@ -309,6 +309,11 @@ struct call_peer call_peer(const struct call *call)
 	};
 }
 
+struct x509_st *call_own_certificate(const struct call *call)
+{
+	return call->session ? call->session->config.own_certificate : NULL;
+}
+
 void call_observe(struct call *call, struct call_observer *observer)
 {
 	call->observer = observer;

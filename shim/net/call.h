@@ -64,6 +64,8 @@ struct call_peer {
 	bool by_gateway; /* it speaks JSON: its certificate names no user of etcd */
 };
 struct call_peer call_peer(const struct call *call);
+/* The certificate that the server presented on the call's connection, or NULL. */
+struct x509_st *call_own_certificate(const struct call *call);
 static inline const char *call_bare_token(const char *text)
 {
 	return strncmp(text, "Bearer ", strlen("Bearer ")) ? text : text + strlen("Bearer ");

@@ -114,6 +114,7 @@ static bool start_h2(struct conn *conn)
 		.peer_address = conn->address,
 		.peer_common_name = conn->tls ? tls_common_name(conn->tls) : NULL,
 		.peer_certificate = conn->tls ? tls_certificate(conn->tls) : NULL,
+		.own_certificate = conn->tls ? tls_own_certificate(conn->tls) : NULL,
 		.on_wants_send = on_wants_send,
 		.is_moving = conn_is_moving,
 		.on_vouch = conn_vouch,

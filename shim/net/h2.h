@@ -24,6 +24,7 @@ struct h2_config {
 	const char *peer_address;     /* live as long as the session */
 	const char *peer_common_name; /* or NULL */
 	struct x509_st *peer_certificate;
+	struct x509_st *own_certificate;
 	/* Bytes became available to pull outside h2_receive()/h2_tick()/h2_pull(); told once until
 	 * the next h2_pull().  Comes from inside the call_ functions, so it must neither pull nor
 	 * free the session: schedule that (loop_later). */

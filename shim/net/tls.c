@@ -217,6 +217,11 @@ X509 *tls_certificate(const struct tls_session *session)
 		       : NULL;
 }
 
+X509 *tls_own_certificate(const struct tls_session *session)
+{
+	return SSL_get_certificate(session->ssl);
+}
+
 bool tls_is_revoked(const struct tls_context *context, const struct tls_session *session)
 {
 	X509 *own = SSL_get0_peer_certificate(session->ssl);

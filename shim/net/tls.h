@@ -63,6 +63,8 @@ enum tls_protocol tls_protocol(const struct tls_session *session);
 const char *tls_common_name(const struct tls_session *session);
 /* The same certificate. */
 struct x509_st *tls_certificate(const struct tls_session *session);
+/* The certificate that this side presented. */
+struct x509_st *tls_own_certificate(const struct tls_session *session);
 
 /* Whether it may not go on, for its client's certificate was revoked since it began. */
 bool tls_is_revoked(const struct tls_context *context, const struct tls_session *session);

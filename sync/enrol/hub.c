@@ -78,7 +78,9 @@ static enum err install_own(struct enrol_hub *hub, const struct pair *own,
 			    char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer certificate = BUFFER_INIT(PEM_BYTES_MAX), key = BUFFER_INIT(PEM_BYTES_MAX);
+	char serial[sizeof(hub->own_serial)] = "";
 
+	certificate_serial(own->certificate, serial);
 	if (!certificate_print(own->certificate, &certificate) || !key_print(own->key, &key)) {
 		buffer_fini(&certificate);
 		secret_fini(&key);
@@ -89,6 +91,7 @@ static enum err install_own(struct enrol_hub *hub, const struct pair *own,
 	secret_fini(&hub->own_key_pem);
 	hub->own_pem = certificate;
 	hub->own_key_pem = key;
+	memcpy(hub->own_serial, serial, sizeof(serial));
 	pthread_mutex_unlock(&hub->lock);
 	return ERR_OK;
 }

@@ -27,8 +27,6 @@ static enum err trust_all(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTE
 	before = hub->ca_pem;
 	hub->ca_pem = pem;
 	hub->is_turning = hub->ca.next != NULL;
-	if (!bytes_equal(buffer_bytes(&before), buffer_bytes(&pem)))
-		hub->has_turned = true;
 	pthread_mutex_unlock(&hub->lock);
 	buffer_fini(&before);
 	return ERR_OK;
@@ -207,9 +205,10 @@ static enum err begin(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_P
 	if (!e)
 		e = folder_lock(hub->folder, &lock, problem);
 	if (!e) {
-		e = pair_save(hub->folder, NEXT_FILE, &next, problem);
-		if (!e) /* another one is made, and says to sites that there is news */
-			e = file_remove(hub->folder, OWN_FILE, problem);
+		/* Only a new certificate tells the sites of the rotation, so this comes first. */
+		e = file_remove(hub->folder, OWN_FILE, problem);
+		if (!e)
+			e = pair_save(hub->folder, NEXT_FILE, &next, problem);
 		folder_unlock(lock);
 	}
 	pair_fini(&next);
@@ -263,9 +262,11 @@ enum err enrol_hub_rotation(struct enrol_hub *hub, int64_t now_s, struct rotatio
 	return e;
 }
 
-bool enrol_hub_has_turned(struct enrol_hub *hub)
+void enrol_hub_serial(struct enrol_hub *hub, char ret_serial[2 * ENROL_SERIAL_BYTES + 1])
 {
-	return atomic_exchange(&hub->has_turned, false);
+	pthread_mutex_lock(&hub->lock);
+	memcpy(ret_serial, hub->own_serial, sizeof(hub->own_serial));
+	pthread_mutex_unlock(&hub->lock);
 }
 
 bool enrol_hub_is_turning(struct enrol_hub *hub)

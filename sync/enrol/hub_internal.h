@@ -45,7 +45,6 @@ struct enrol_hub {
 	struct pair ca;		    /* and its successor; change */
 	struct file_look next_look; /* of that one's file, as it was read; change */
 	atomic_bool is_turning;	    /* ca.next, for who has no lock */
-	atomic_bool has_turned;	    /* nobody was told yet */
 	int64_t looked_s;	    /* whether the successor can take over; change */
 	int64_t own_until_s;	    /* of hub.pem; change */
 	struct file_look look;	    /* of the list as it was read; change */
@@ -58,6 +57,7 @@ struct enrol_hub {
 	struct buffer ca_pem;  /* the same */
 	struct buffer own_pem; /* certificate */
 	struct buffer own_key_pem;
+	char own_serial[2 * ENROL_SERIAL_BYTES + 1];
 	struct revocations revocations;
 	char purging[ENROL_NAME_BYTES_MAX + 1]; /* enrol_hub_begin_purge(); "": none */
 };

@@ -30,8 +30,8 @@ enum err enrol_hub_rotate(struct enrol_hub *hub, int64_t now_s, char problem[ENR
 enum err enrol_hub_end_rotation(struct enrol_hub *hub, int64_t now_s,
 				char problem[ENROL_PROBLEM_BYTES]);
 bool enrol_hub_is_turning(struct enrol_hub *hub); /* one is under way */
-/* Whether the port has other certificates since this was asked last. */
-bool enrol_hub_has_turned(struct enrol_hub *hub);
+/* The serial number of the hub's certificate, which each step replaces.  Empty if it is unknown. */
+void enrol_hub_serial(struct enrol_hub *hub, char ret_serial[2 * ENROL_SERIAL_BYTES + 1]);
 enum err enrol_hub_rotation(struct enrol_hub *hub, int64_t now_s, struct rotation *ret_rotation,
 			    char problem[ENROL_PROBLEM_BYTES]);
 

@@ -32,6 +32,7 @@ static void serve(struct links *links, struct call *call, const struct link_peer
 	links->port.streams++;
 	links->port.unanswered++;
 	link->peer = *peer;
+	peer_read_serial(call_own_certificate(call), link->peer.own_serial);
 	link->is_metered = call_metadata(call, METERED_KEY) != NULL;
 	link->callee = call;
 	link->stream.under_way = 2; /* the call, and the question to the loop */

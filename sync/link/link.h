@@ -47,6 +47,9 @@ struct link_peer {
 	char serial[2 * LINK_SERIAL_BYTES_MAX + 1]; /* of the certificate, upper-case hexadecimal */
 	char address[LINK_ADDRESS_BYTES];	    /* for people: host:port */
 	char comment[LINK_COMMENT_BYTES];	    /* of the certificate; "": none, or too long */
+	int64_t expires_s;			    /* of the certificate */
+	/* At a hub: the serial number of the certificate that it presented to this peer. */
+	char own_serial[2 * LINK_SERIAL_BYTES_MAX + 1];
 };
 
 /* PEM texts, of LINK_CREDENTIAL_BYTES_MAX each.  The links take them over and free() them. */

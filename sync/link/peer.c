@@ -31,7 +31,7 @@ static void read_address(const char *uri, char ret_address[LINK_ADDRESS_BYTES])
 	ret_address[size] = 0;
 }
 
-static bool read_serial(X509 *certificate, char *ret_serial)
+bool peer_read_serial(X509 *certificate, char *ret_serial)
 {
 	BIGNUM *number = ASN1_INTEGER_to_BN(X509_get0_serialNumber(certificate), NULL);
 	char *text =
@@ -68,9 +68,14 @@ static void read_comment(X509 *certificate, char *ret_comment)
 
 bool peer_of_certificate(X509 *certificate, struct link_peer *ret_peer)
 {
+	struct tm expiry;
+
 	memset(ret_peer, 0, sizeof(*ret_peer));
+	if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &expiry))
+		ret_peer->expires_s = timegm(&expiry);
 	read_comment(certificate, ret_peer->comment);
-	return read_name(certificate, ret_peer->name) && read_serial(certificate, ret_peer->serial);
+	return read_name(certificate, ret_peer->name) &&
+	       peer_read_serial(certificate, ret_peer->serial);
 }
 
 static X509 *certificate_of_call(grpc_call *call)

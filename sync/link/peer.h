@@ -17,6 +17,8 @@ struct x509_st;
 /* Whose a certificate is, or the verified one of a dialled call; false where it names nobody. */
 bool peer_of_certificate(struct x509_st *certificate, struct link_peer *ret_peer);
 bool peer_of_call(grpc_call *call, struct link_peer *ret_peer);
+/* Writes a serial number of struct link_peer.  On failure, ret_serial is unchanged. */
+bool peer_read_serial(struct x509_st *certificate, char *ret_serial);
 /* The number under LINK_PROTOCOL_KEY, 0 where there is none. */
 int protocol_of(const grpc_metadata_array *metadata);
 grpc_metadata protocol_metadata(void);

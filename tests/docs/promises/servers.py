@@ -9,12 +9,15 @@ import socket
 import ssl
 import subprocess
 import sys
+import time
 
-sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / path) for path in ("lib", "faults/unattended")]
+TESTS = pathlib.Path(__file__).resolve().parents[2]
+sys.path += [str(TESTS / path) for path in ("lib", "faults/unattended", "sync/access")]
 from checks import eventually, require  # noqa: E402
 from lib import Date  # noqa: E402
 from machines import (PREFIX, TWIN, Member, Witness, alerts, encode, get, hub_and_site, run_all,  # noqa: E402
                       single, start_hub, status, values)
+from peers import Wire  # noqa: E402
 
 SECRET, WORD = "/registry/secrets/shop/till", "the-word-of-the-till"
 POD = "/registry/pods/shop/web"
@@ -188,6 +191,26 @@ def new_ca(site, how):
     eventually("the site refuses a hub with the old CA", lambda: "certificate is not trusted" in str(status(shop)))
 
 
+def rotation_during(site, moment):
+    """The rotation begins while the hub has no connection that it could close."""
+    hub, shop = start_hub(site), Member(site, "shop")
+    wire = Wire(site, hub.sync_address)
+    shop.must("join", hub.ask("site", "add", "shop", "--address", wire.address)["token"])
+    if moment == "handshake":
+        wire.tell("hole-down")
+        before = wire.tell("bytes").split()[0]
+        shop.start()
+        eventually("the handshake begins", lambda: wire.tell("bytes").split()[0] != before)
+    time.sleep(1)  # Certificates have whole seconds.
+    hub.must("site", "rotate-ca", "--begin")
+    time.sleep(3)  # The hub looks at its files and connections once a second.
+    wire.tell("up")
+    if moment == "shipping":
+        shop.start()
+    eventually("the site renews", lambda: "certificate was renewed" in shop.log.read_text())
+    syncs(shop, hub, "first")
+
+
 def advertised_stranger(site):
     address = site.new_address()
     site.flags["stranger"] = ["--sync-listen", address]
@@ -244,5 +267,6 @@ def own_writes(site):
 
 
 SCENARIOS = ["new_ca:rotated", "new_ca:deleted", "pair_token", "renewal", "gates", "own_writes", "stored_data",
-             "two_sites", "witness_data", "advertised_stranger"]
+             "two_sites", "witness_data", "advertised_stranger", "rotation_during:handshake",
+             "rotation_during:shipping"]
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

@@ -2,9 +2,13 @@
 /* test_site_admission.c - whom a hub admits after a failed call, or a restore of its list. */
 #include "sync/enrol/identity.h"
 #include "sync/enrol/recovery.h"
+#include "sync/enrol/rotation.h"
 #include "sync/link/peer.h"
 #include "tests/unit/enrol/enrol_rig.h"
 #include "tests/unit/files/failing.h"
+
+#include <unistd.h>
+#include <utime.h>
 
 static struct enrol_rig rig;
 
@@ -230,12 +234,70 @@ static void test_the_token_of_a_removed_site_admits_no_other_machine(void **stat
 	enrol_hub_close(rig.hub);
 }
 
+#define REVOCATIONS "site/sync/revocations"
+
+static void assert_stored(const struct buffer *sealed)
+{
+	struct buffer stored = BUFFER_INIT(REVOCATIONS_BYTES_MAX);
+
+	assert_int_equal(revocations_load("site", &stored, rig.problem), ERR_OK);
+	assert_true(bytes_equal(buffer_bytes(&stored), buffer_bytes(sealed)));
+	buffer_fini(&stored);
+}
+
+static void test_only_a_later_removal_replaces_unreadable_revocations(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_FILES); failing_next();) {
+		struct buffer sealed[3];
+		struct utimbuf written;
+
+		start();
+		for (size_t i = 0; i < 2; i++) {
+			join(invite());
+			sealed[i] = revoke_site();
+		}
+		written = (struct utimbuf){.modtime = rig.now_s};
+		assert_int_equal(utime(REVOCATIONS, &written), 0);
+		FAILING(revocations_store("site", buffer_bytes(&sealed[0]), rig.problem));
+		assert_stored(&sealed[1]);
+
+		assert_int_equal(truncate(REVOCATIONS, REVOCATIONS_BYTES_MAX + 1), 0);
+		assert_int_equal(utime(REVOCATIONS, &written), 0);
+		join(invite());
+		sealed[2] = revoke_site();
+		assert_stored(&sealed[2]);
+		for (size_t i = 0; i < 3; i++)
+			buffer_fini(&sealed[i]);
+		enrol_hub_close(rig.hub);
+	}
+}
+
+static void test_no_rotation_begins_without_a_new_certificate(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_FILES); failing_next();) {
+		char before[2 * ENROL_SERIAL_BYTES + 1], after[sizeof(before)];
+
+		start();
+		enrol_hub_serial(rig.hub, before);
+		FAILING(enrol_hub_rotate(rig.hub, rig.now_s, rig.problem));
+		enrol_rig_reopen(&rig);
+		enrol_hub_serial(rig.hub, after);
+		if (!access("sync/ca.next.pem", F_OK))
+			assert_string_not_equal(before, after);
+		enrol_hub_close(rig.hub);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		failing_test(test_a_failed_join_can_be_repeated_with_the_same_token),
 		failing_test(test_a_reported_removal_lasts_and_keeps_the_other_sites),
 		failing_test(test_a_revocation_keeps_a_site_out_of_a_list_that_never_had_it),
+		failing_test(test_no_rotation_begins_without_a_new_certificate),
+		failing_test(test_only_a_later_removal_replaces_unreadable_revocations),
 		failing_test(test_only_the_entry_of_the_certificate_itself_rejoins),
 		failing_test(test_the_later_decision_about_a_name_wins),
 		failing_test(test_the_token_of_a_removed_site_admits_no_other_machine),
