@@ -147,6 +147,9 @@ static void note_tip(struct member_repair *repair)
 
 	if (known_head(repair) && history->tip.is_exact && tip.head <= known)
 		return;
+	/* An attempt that has read nothing must not discard what an earlier one has read. */
+	if (!tip.head && repair->is_own_file && history->tip.head >= MAX(known, 1))
+		return;
 	if (tip.head < known)
 		tip = (struct history_tip){.head = known, .users_revision = tip.users_revision};
 	tip.is_unread = !repair->tip.head && !known_head(repair);
