@@ -429,8 +429,8 @@ enum err repair_lead_after_loss(const struct rebuild_options *options, char prob
 	if (e || !is_empty)
 		return e;
 	e = repair_rebuild(options, &(struct check_report){0}, &outcome, problem);
-	/* The next start would take the file that marks the missing database for a corrupt one. */
-	if (e && e != ERR_LOCKED && !outcome.kept[0] && !install_was_interrupted(data_dir))
+	/* The next start tries again only if it finds neither a stub nor a rebuilt database. */
+	if (e && e != ERR_LOCKED && !install_was_interrupted(data_dir))
 		remove_empty_database(data_dir);
 	return e;
 }
