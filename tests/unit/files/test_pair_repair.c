@@ -1,0 +1,429 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_pair_repair.c - the offline steps of a member's repair keep its data, and record no more
+ * rights and no fewer writes than it had. */
+#include "shim/base/small_file.h"
+#include "shim/pair/lineage/ancestry.h"
+#include "shim/pair/repair/decision.h"
+#include "shim/pair/repair/files.h"
+#include "shim/pair/repair/offline.h"
+#include "shim/repair/install.h"
+#include "shim/repair/repair_log.h"
+#include "shim/store/files/datadir.h"
+#include "shim/store/files/seen.h"
+#include "shim/store/sync.h"
+#include "tests/lib/store_rig.h"
+#include "tests/unit/files/failing.h"
+
+#include <unistd.h>
+
+#define VALUE "the-value-of-a"
+#define FLIPPED "the-value-of-c" /* differs in one bit, which a rebuild corrects */
+#define DESTROYED "XXXXXXXXXXXXXX"
+#define HEAD 3
+#define TERM 77
+#define USERS_REVISION 5
+
+static char problem[PROBLEM_BYTES];
+static char image[MIB]; /* of the intact database */
+static size_t image_size;
+static struct seen source_seen;
+static bool has_room;
+
+/* A test edits this copy of pair/state before a repair, and examines it afterwards. */
+static struct member_record member;
+static struct history_tip *const tip = &member.history.tip;
+static struct repair_notes *const notes = &member.history.repair;
+
+WRAP(repair_files_have_room, bool, (const char *data_dir, int64_t more_bytes))
+{
+	(void)data_dir, (void)more_bytes;
+	return has_room;
+}
+
+static enum err put_records(struct apply *apply, void *terms)
+{
+	static const uint8_t users[] = {0x10, USERS_REVISION};
+	enum err e = apply_set_state(apply, TERMS_NAME, buffer_bytes(terms));
+
+	return e ? e : apply_set_state(apply, ANCESTRY_USERS_NAME, bytes_of(users, sizeof(users)));
+}
+
+static int image_setup(void **state)
+{
+	struct buffer terms = BUFFER_INIT(MIB);
+	struct op op = {.kind = OP_APPLY, .in.apply = {.fn = put_records, .context = &terms}};
+	struct rig rig = {0};
+
+	(void)state;
+	rig_open(&rig);
+	assert_true(terms_write(&(struct terms){1, {{.epoch = 1, .mark = TERM}}}, &terms));
+	assert_int_equal(rig_do(&rig, &op), ERR_OK);
+	rig_put(&rig, "a", VALUE);
+	assert_int_equal(rig_put(&rig, "b", "other"), HEAD);
+	rig_down(&rig);
+	assert_false(chdir(rig.dir));
+	image_size = (size_t)small_file_read("kedge.db", image, sizeof(image));
+	seen_open(&source_seen, ".");
+	seen_close(&source_seen);
+	buffer_fini(&terms);
+	rig_close(&rig);
+	return 0;
+}
+
+static void write_database(const char *path, const char *value)
+{
+	char *at = memmem(image, image_size, VALUE, sizeof(VALUE) - 1);
+
+	assert_non_null(at);
+	memcpy(at, value, sizeof(VALUE) - 1);
+	assert_true(small_file_replace(path, bytes_of(image, image_size), 0600));
+	memcpy(at, VALUE, sizeof(VALUE) - 1);
+}
+
+static bool contains(const char *path, const char *text)
+{
+	static char file[MIB];
+	ssize_t size = small_file_read(path, file, sizeof(file));
+
+	return size > 0 && memmem(file, (size_t)size, text, strlen(text));
+}
+
+static void set_seen(int64_t revision)
+{
+	struct seen seen;
+
+	seen_open(&seen, ".");
+	seen_set(&seen, source_seen.cluster_id, revision);
+	seen_close(&seen);
+}
+
+/* The member was in sync, and has crashed.  With NULL, it has no database. */
+static void begin(const char *value)
+{
+	failing_new_directory();
+	if (value)
+		write_database("kedge.db", value);
+	member = (struct member_record){.facts = {.epoch = 1, .in_sync = true},
+					.history.cluster_id = source_seen.cluster_id};
+	pair_state_disk(".", member.disk);
+	has_room = true;
+}
+
+static void save(void)
+{
+	struct pair_state state;
+
+	assert_int_equal(pair_state_make(".", &member, &state, problem), ERR_OK);
+	pair_state_close(&state);
+}
+
+static void load(void)
+{
+	assert_true(pair_state_read(".", &member));
+}
+
+static bool owns_file(void)
+{
+	uint8_t disk[PAIR_DISK_BYTES];
+
+	pair_state_disk(".", disk);
+	return !memcmp(disk, member.disk, sizeof(disk));
+}
+
+/* --- automatic repairs ------------------------------------------------------------------------ */
+
+/* ACTION_NONE stands for a server that corruption has stopped. */
+static bool repair(enum repair_action action)
+{
+	const struct repair_handoff handoff = {.is_requested = action != ACTION_NONE};
+	bool restarts;
+
+	notes->action = action;
+	save();
+	restarts = repair_between_runs(".", &handoff);
+	load();
+	assert_true(!restarts || (notes->is_for_next_start && notes->action == ACTION_NONE));
+	return restarts;
+}
+
+static bool repair_with_failure(enum repair_action action)
+{
+	const struct repair_handoff handoff = {.is_requested = true};
+	bool restarts;
+
+	notes->action = action;
+	save();
+	restarts = !FAILING(!repair_between_runs(".", &handoff));
+	load();
+	return restarts;
+}
+
+static void test_a_rebuild_keeps_the_rights_of_the_own_file_only(void **state)
+{
+	(void)state;
+	for (uint8_t is_copied = 0; is_copied < 2; is_copied++) {
+		begin(FLIPPED);
+		member.disk[PAIR_DISK_BYTES - 1] ^= is_copied;
+		member.left_at = HEAD + is_copied;
+		assert_true(repair(ACTION_NONE) && contains("kedge.db", VALUE));
+		assert_false(repair_starts_suspended(".") || notes->tried);
+		assert_int_equal(owns_file(), !is_copied);
+	}
+}
+
+static void assert_tip_was_read(void)
+{
+	assert_true(tip->head == HEAD && tip->settled == HEAD - 1 && tip->term == TERM);
+	assert_true(tip->users_revision == USERS_REVISION && tip->is_exact && !tip->is_unread);
+}
+
+static void test_a_value_is_given_up_only_by_a_salvage(void **state)
+{
+	(void)state;
+	begin(DESTROYED);
+	assert_true(repair(ACTION_NONE) && repair(ACTION_SUSPEND));
+	assert_true(repair_starts_suspended(".") && contains("kedge.db", DESTROYED));
+	assert_true(notes->can_salvage && notes->tried == (TRIED_REBUILD | TRIED_SUSPEND));
+	assert_tip_was_read();
+	notes->is_suspended = false; /* as at each start */
+	assert_true(repair(ACTION_SALVAGE) && owns_file());
+	assert_false(repair_starts_suspended(".") || contains("kedge.db", DESTROYED));
+	assert_int_equal(notes->tried, TRIED_SALVAGE | TRIED_SUSPEND);
+}
+
+static void test_lost_commits_count_as_writes_of_an_unknown_term(void **state)
+{
+	(void)state;
+	begin(VALUE);
+	set_seen(HEAD + 2);
+	assert_true(repair(ACTION_SALVAGE) && notes->is_suspended && !notes->can_salvage);
+	assert_true(tip->head == HEAD + 2 && tip->settled == HEAD + 2);
+	assert_false(tip->is_exact || tip->term);
+}
+
+static void test_the_record_of_a_clean_shutdown_outranks_the_file(void **state)
+{
+	(void)state;
+	begin(DESTROYED);
+	member.left_at = HEAD;
+	*tip = (struct history_tip){.head = HEAD, .term = TERM + 1, .is_exact = true};
+	assert_true(repair(ACTION_NONE) && notes->is_suspended && tip->term == TERM + 1);
+}
+
+static void test_the_history_is_read_at_the_limit_of_repairs(void **state)
+{
+	(void)state;
+	begin(FLIPPED);
+	for (int i = 0; i < REPAIRS_PER_DAY_MAX; i++)
+		assert_int_equal(repair_log_add(".", problem), ERR_OK);
+	assert_true(repair(ACTION_NONE) && notes->is_suspended && contains("kedge.db", FLIPPED));
+	assert_tip_was_read();
+}
+
+static void test_a_full_disk_postpones_the_rebuild(void **state)
+{
+	(void)state;
+	begin(FLIPPED);
+	has_room = false;
+	assert_true(repair(ACTION_NONE) && notes->is_suspended && !notes->tried && tip->is_unread);
+	notes->can_run = true;
+	assert_true(repair(ACTION_SALVAGE) && !notes->is_suspended);
+}
+
+static void test_a_failed_attempt_keeps_the_history_that_was_read_before(void **state)
+{
+	const struct lineage restored_peer = {.head = HEAD - 2,
+					      .users_revision = USERS_REVISION,
+					      .has_restarted = true,
+					      .terms = {1, {{.mark = TERM}}}};
+
+	(void)state;
+	begin(DESTROYED);
+	member.history.shared_term = TERM;
+	assert_true(repair(ACTION_NONE));
+	has_room = false;
+	assert_true(repair(ACTION_USE_DONOR));
+	assert_int_equal(repair_compare(&member.facts, &member.history, &restored_peer),
+			 COVERAGE_LACKING);
+	assert_tip_was_read();
+	write_database("kedge.db", DESTROYED); /* That history says nothing about another file. */
+	assert_true(repair(ACTION_USE_DONOR) && tip->is_unread && !tip->is_exact);
+}
+
+static void test_damage_outside_the_database_causes_no_restart(void **state)
+{
+	(void)state;
+	begin(VALUE);
+	assert_false(repair(ACTION_NONE) || notes->is_suspended);
+	begin(NULL);
+	assert_false(repair(ACTION_NONE) || notes->is_suspended);
+}
+
+static void test_a_member_restarts_repaired_or_suspended(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_FILES); failing_next();) {
+		begin(FLIPPED);
+		if (repair_with_failure(ACTION_REBUILD) && !repair_starts_suspended("."))
+			assert_true(contains("kedge.db", VALUE) && owns_file());
+		assert_true(contains("kedge.db", FLIPPED) ||
+			    contains("kedge.db.repaired/kedge.db", FLIPPED));
+	}
+}
+
+static void test_the_donor_stays_until_it_has_been_used(void **state)
+{
+	(void)state;
+	begin(DESTROYED);
+	write_database(REPAIR_DONOR, VALUE);
+	notes->common = HEAD;
+	assert_true(repair(ACTION_SUSPEND) && notes->is_suspended);
+	notes->is_suspended = false;
+	assert_true(repair(ACTION_USE_DONOR) && contains("kedge.db", VALUE) && owns_file());
+	assert_true(text_is(REPAIR_DONOR, NULL) && !notes->tried);
+}
+
+static void test_a_database_is_set_aside_only_after_that_is_recorded(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_ANY | FAIL_FOREVER); failing_next();) {
+		begin(DESTROYED);
+		if (!repair_with_failure(ACTION_SET_ASIDE) && contains("kedge.db", DESTROYED))
+			continue;
+		assert_true(contains("kedge.db.corrupt-1/kedge.db", DESTROYED));
+		assert_true(text_is("kedge.db", NULL));
+		assert_true(member.history.is_repairing && notes->is_compared);
+	}
+}
+
+static void test_a_database_in_use_is_not_set_aside(void **state)
+{
+	int lock_fd;
+
+	(void)state;
+	begin(DESTROYED);
+	assert_int_equal(datadir_lock(".", &lock_fd, problem), ERR_OK);
+	assert_false(repair(ACTION_SET_ASIDE) || member.history.is_repairing);
+	assert_true(contains("kedge.db", DESTROYED));
+	datadir_unlock(lock_fd);
+}
+
+/* --- repairs that accept a loss --------------------------------------------------------------- */
+
+static const struct rebuild_options any_loss = {.data_dir = ".", .accepted = ~0U};
+
+static enum err repair_manually(const struct rebuild_options *options)
+{
+	struct rebuild_outcome outcome;
+	enum err e;
+
+	notes->is_suspended = true;
+	save();
+	e = repair_rebuild(options, &(struct check_report){0}, &outcome, problem);
+	load();
+	return e;
+}
+
+/* Whether the member is to lead with this database, which must then have no terms. */
+static bool is_chosen(void)
+{
+	struct conn conn = {0};
+	sqlite3_stmt *stmt;
+	int64_t id = 0;
+
+	if (!member.history.chosen_id)
+		return false;
+	assert_false(conn_open(&conn, "kedge.db", CONN_READ, true));
+	assert_false(conn_setting_get(&conn, SETTING_CLUSTER_ID, 0, &id));
+	assert_int_equal(id, member.history.chosen_id);
+	stmt = conn_stmt(&conn, STMT_STATE_GET);
+	sqlite3_bind_blob(stmt, 1, TERMS_NAME.data, (int)TERMS_NAME.size, SQLITE_STATIC);
+	assert_int_equal(sqlite3_step(stmt), SQLITE_DONE);
+	conn_close(&conn);
+	return true;
+}
+
+static void test_only_the_best_copy_leads_after_a_loss(void **state)
+{
+	static const struct {
+		enum repair_standing standing;
+		bool is_degraded, leads, is_refused;
+	} cases[] = {
+		{.standing = STANDING_UNKNOWN},
+		{STANDING_UNKNOWN, .is_degraded = true, .leads = true},
+		{STANDING_BEST_COPY, .leads = true},
+		{STANDING_PEER_LEADS, .is_degraded = true},
+		{STANDING_PEER_CORRUPT, .is_refused = true},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+		begin(FLIPPED);
+		set_seen(HEAD + 2);
+		member.left_at = HEAD;
+		notes->standing = cases[i].standing;
+		member.facts.degraded = cases[i].is_degraded;
+		assert_int_equal(repair_manually(&any_loss), cases[i].is_refused ? ERR_DAMAGED : 0);
+		assert_int_equal(is_chosen(), cases[i].leads);
+		assert_int_equal(contains("kedge.db", FLIPPED), cases[i].is_refused);
+		assert_int_equal(notes->is_suspended, cases[i].is_refused);
+		assert_int_equal(member.left_at, cases[i].is_refused ? HEAD : 0);
+	}
+}
+
+static void test_a_lost_value_changes_no_rights_and_a_dry_run_nothing(void **state)
+{
+	struct rebuild_options dry_run = any_loss;
+
+	(void)state;
+	begin(DESTROYED);
+	dry_run.is_dry_run = true;
+	notes->standing = STANDING_BEST_COPY;
+	assert_int_equal(repair_manually(&dry_run), ERR_OK);
+	assert_true(notes->is_suspended && contains("kedge.db", DESTROYED));
+	assert_int_equal(repair_manually(&any_loss), ERR_OK);
+	assert_true(owns_file() && !notes->is_suspended && !is_chosen());
+}
+
+/* With any other file in place of the database, the next start would not try again. */
+static void test_a_failed_recovery_leaves_the_member_empty(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_FILES); failing_next();) {
+		begin(NULL);
+		set_seen(HEAD);
+		save();
+		if (FAILING(repair_lead_after_loss(&any_loss, problem))) {
+			if (install_was_interrupted("."))
+				continue;
+			assert_true(text_is("kedge.db", NULL));
+		}
+		if (text_is("kedge.db", NULL))
+			assert_int_equal(repair_lead_after_loss(&any_loss, problem), ERR_OK);
+		load();
+		assert_true(is_chosen());
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		failing_test(test_a_rebuild_keeps_the_rights_of_the_own_file_only),
+		failing_test(test_a_value_is_given_up_only_by_a_salvage),
+		failing_test(test_lost_commits_count_as_writes_of_an_unknown_term),
+		failing_test(test_the_record_of_a_clean_shutdown_outranks_the_file),
+		failing_test(test_the_history_is_read_at_the_limit_of_repairs),
+		failing_test(test_a_full_disk_postpones_the_rebuild),
+		failing_test(test_a_failed_attempt_keeps_the_history_that_was_read_before),
+		failing_test(test_damage_outside_the_database_causes_no_restart),
+		failing_test(test_a_member_restarts_repaired_or_suspended),
+		failing_test(test_the_donor_stays_until_it_has_been_used),
+		failing_test(test_a_database_is_set_aside_only_after_that_is_recorded),
+		failing_test(test_a_database_in_use_is_not_set_aside),
+		failing_test(test_only_the_best_copy_leads_after_a_loss),
+		failing_test(test_a_lost_value_changes_no_rights_and_a_dry_run_nothing),
+		failing_test(test_a_failed_recovery_leaves_the_member_empty),
+	};
+
+	return cmocka_run_group_tests(tests, image_setup, NULL);
+}
