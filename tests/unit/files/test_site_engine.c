@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_site_engine.c - a site's engine, with its real host, writes nothing while writes are blocked
+ * or after a failed read.  The test runs the loop itself. */
+#include "sync/engine/decision/hub_decision.h"
+#include "sync/host/site.h"
+#include "tests/lib/store_rig.h"
+#include "tests/unit/files/failing.h"
+
+static struct rig rig;
+static struct loop *loop;
+static struct rules *rules;
+static struct stampers *stampers;
+static struct sync_site *site;
+static enum err decode_error;
+static unsigned decided; /* the number of outcomes that have been committed */
+
+WRAP(message_decode, enum err, (struct bytes bytes, struct arena *arena, struct message *message))
+{
+	return decode_error ? decode_error : real_message_decode(bytes, arena, message);
+}
+
+WRAP(decision_audit, void, (void *context, const struct held_decision *decision))
+{
+	(void)context, (void)decision;
+	decided++;
+}
+
+static void on_ready(void *context)
+{
+	(void)context;
+}
+
+static void finish_jobs(void)
+{
+	while (site->op)
+		loop_turn(loop);
+}
+
+static int site_setup(void **state)
+{
+	struct sync_site_config config = {
+		.data_dir = rig.dir, .database = rig.dir, .name = "shop", .ready = on_ready};
+
+	(void)state;
+	assert_false(loop_new(&loop) || stampers_new(&stampers));
+	assert_int_equal(rules_builtin(PROFILE_TWIN, &rules), ERR_OK);
+	rig.config.stamp = stampers_hook(stampers);
+	rig_open(&rig);
+	config.loop = loop;
+	config.rules = rules;
+	assert_int_equal(sync_site_open(&config, rig.store, stampers, &site), ERR_OK);
+	finish_jobs();
+	decode_error = ERR_OK;
+	decided = 0;
+	return !engine_is_ready(site->engine);
+}
+
+static int site_teardown(void **state)
+{
+	(void)state;
+	sync_site_stop(site);
+	store_stop(rig.store);
+	stampers_free(stampers);
+	sync_site_free(site);
+	rig_close(&rig);
+	loop_free(loop);
+	rules_free(rules);
+	return 0;
+}
+
+/* The site refuses the decisions of its hub, and writes that outcome to a record. */
+static void receive_decision(void)
+{
+	const struct held_decision decision = {.number = 1,
+					       .set = {.count = 1, .key = BYTES_LITERAL("a")}};
+
+	hub_decision_advance(&(struct engine_peer){.engine = site->engine}, &decision);
+	finish_jobs();
+}
+
+static void test_blocked_watermarks_block_the_records_too(void **state)
+{
+	(void)state;
+	watermark_block_writes(true);
+	receive_decision();
+	watermark_block_writes(false);
+	assert_int_equal(decided, 0);
+	receive_decision();
+	assert_int_equal(decided, 1);
+}
+
+static void test_only_a_malformed_decision_counts_as_missing(void **state)
+{
+	(void)state;
+	receive_decision();
+	decode_error = ERR_MALFORMED;
+	receive_decision();
+	assert_true(decided == 2 && !sync_site_failure(site));
+	decode_error = ERR_NOMEM;
+	receive_decision();
+	assert_true(decided == 2 && sync_site_failure(site));
+}
+
+#define site_test(test) cmocka_unit_test_setup_teardown(test, site_setup, site_teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		site_test(test_blocked_watermarks_block_the_records_too),
+		site_test(test_only_a_malformed_decision_counts_as_missing),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
