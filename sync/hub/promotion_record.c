@@ -143,7 +143,7 @@ static void note_epoch(json_t *record, const json_t *serving)
 	if (!promotion_is_id(text(serving, "pair")) ||
 	    !(has(serving, "member", "first") || has(serving, "member", "second")))
 		return;
-	if (!json_object_get(record, "pair-epochs"))
+	if (!json_is_object(json_object_get(record, "pair-epochs")))
 		json_object_set_new(record, "pair-epochs", json_object());
 	json_object_set_new(json_object_get(record, "pair-epochs"), text(serving, "member"),
 			    json_pack("{ss sI}", "pair", text(serving, "pair"), "epoch",
