@@ -10,10 +10,12 @@
 #include "shim/app/doctor/lasting.h"
 #include "shim/app/doctor/verdict.h"
 #include "shim/app/machine/bounded.h"
+#include "shim/app/machine/k3s_guard.h"
 #include "shim/app/machine/systemctl.h"
 #include "shim/app/machine/upgrade_source.h"
 #include "shim/app/runtime/crash_loop.h"
 #include "shim/app/runtime/recorded_findings.h"
+#include "shim/app/setup/installed_files.h"
 #include "shim/app/setup/k3s_config.h"
 #include "shim/app/setup/k3s_token.h"
 #include "shim/app/setup/pair_changes.h"
@@ -30,10 +32,13 @@
 #include "shim/store/files/set_aside.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <fcntl.h>
 
-/* The public functions around these parsers need an API server, or the identity of a site. */
+/* The public functions around these parsers need a cluster, a repository or a site's identity. */
+#include "shim/app/setup/k3s_token.c"	   /* NOLINT(bugprone-suspicious-include) */
 #include "shim/app/twin/apiserver_audit.c" /* NOLINT(bugprone-suspicious-include) */
+#include "shim/app/upgrade/packages.c"	   /* NOLINT(bugprone-suspicious-include) */
 #include "sync/enrol/site_keys.c"	   /* NOLINT(bugprone-suspicious-include) */
 
 #define NOW_S 1000000
@@ -209,6 +214,85 @@ static void check_options(struct bytes text)
 	make_plan(&(struct invocation){0});
 }
 
+/* A file in the place of a managed one.  A "+" stands for the correct first line.  Set-up replaces
+ * or removes only a file with that line. */
+static void check_managed(struct bytes text)
+{
+	static struct managed_files files;
+	const bool is_forged = slice_skip(&text, "+");
+	struct buffer old = BUFFER_INIT(MIB);
+	struct bytes body = text;
+	char path[PATH_MAX], line[128];
+	bool is_own;
+
+	if (!is_forged)
+		slice_cut(&body, '\n');
+	snprintf(line, sizeof(line),
+		 "# Written by `kedge setup`, which refuses to overwrite edits. Checksum: %08x\n",
+		 crc32c(0, body));
+	fuzz_must(buffer_append_format(&old, "%s", is_forged ? line : ""));
+	fuzz_must(buffer_append(&old, text));
+	fuzz_file_write("managed", buffer_bytes(&old));
+	buffer_fini(&old);
+	is_own = body.size && (is_forged || slice_skip(&text, line));
+	files.count = 0;
+	managed_files_add(&files, in_root("managed", path), NULL);
+	fuzz_must((managed_files_check(&files) && files.list[0].differs) == is_own);
+	managed_file_print(&files.list[0], "new\n");
+	fuzz_must(managed_files_check(&files) == is_own);
+	fuzz_must(!is_own || files.list[0].differs != slice_is(body, "new\n"));
+	managed_files_fini(&files);
+}
+
+static bool is_word_of(const char *word, const char *text)
+{
+	return word[0] && !strpbrk(word, " \t\r\n") && strstr(text, word);
+}
+
+/* The record of an installation.  Its directories are put into units without quotes. */
+static void check_installed(char *text)
+{
+	struct installation found = {0};
+
+	fuzz_file_write(basename(TMPFILES_FILE), bytes_of_string(text));
+	if (installed_files_read_record(&found))
+		fuzz_must(is_word_of(found.recorded_directory, text) &&
+			  is_word_of(found.unit_directory, text));
+}
+
+/* The file of --k3s-token-file.  The token is never a mere part of the file's text. */
+static void check_k3s_token(struct bytes text)
+{
+	char token[HOST_VALUE_BYTES];
+	size_t visible = 0;
+
+	has_reason = false;
+	fuzz_file_write("token", text);
+	if (!read_token("token", token)) {
+		fuzz_must(has_reason);
+		return;
+	}
+	(void)slice_skip(&text, "\xef\xbb\xbf");
+	for (size_t i = 0; i < text.size; i++)
+		visible += !isspace(text.data[i]);
+	fuzz_must(visible && visible == strlen(token) && !plain_acts(bytes_of_string(token)));
+	fuzz_must(memmem(text.data, text.size, token, visible));
+}
+
+/* A drop-in file of k3s.  A setting has one line, and a comment sets nothing. */
+static void check_drop_in(char *text)
+{
+	const bool is_comment = text[0] == '#' && !strchr(text, '\n');
+	char file[HOST_FILE_BYTES], value[HOST_VALUE_BYTES];
+
+	fuzz_file_write(basename(K3S_UNIT_DROP_IN), bytes_of_string(text));
+	fuzz_must(host_file_read(K3S_UNIT_DROP_IN, file));
+	for (const char *rest = file; (rest = host_setting_next(rest, "leader-elect", value));)
+		fuzz_must(!is_comment && value[0] && !strchr(value, '\n') && strstr(text, value));
+	if (k3s_guard_lacks_program())
+		fuzz_must(!is_comment && strstr(text, K3S_GUARD_COMMAND));
+}
+
 /* An IP packet.  Its ID is used as an index, and it does not affect the packet after it. */
 static void check_vrrp(struct bytes packet)
 {
@@ -266,6 +350,22 @@ static void check_packages(char *output)
 	fuzz_must(!package.is_configured || package.version[0]);
 	fuzz_must(!package.is_held || strstr(output, "status=h"));
 	fuzz_must(packages_check("1.0.0", why) ? strstr(output, "\nSHA256:") != NULL : why[0]);
+}
+
+/* The output of `apt-get -s`, whose first line is a progress message.  An upgrade is refused if and
+ * only if it would install another package. */
+static void check_apt_plan(char *output)
+{
+	struct bytes rest = bytes_of_string(output);
+	char why[UPGRADE_TEXT_BYTES] = "";
+	bool has_other = false;
+
+	for (slice_cut(&rest, '\n'); rest.size; slice_cut(&rest, '\n'))
+		if (slice_skip(&rest, "Inst ") && rest.size)
+			has_other |= !slice_skip(&rest, "kedge ");
+	program_output = output;
+	fuzz_must(check_dependencies(&(struct listed_package){0}, why) == !has_other);
+	fuzz_must(!has_other || (why[0] && utf8_is_valid(bytes_of_string(why))));
 }
 
 /* What the hub gets of a journal is a few lines of UTF-8 without control characters. */
@@ -404,6 +504,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		{"counters", .of_bytes = check_counters},
 		{"aside", .of_string = check_aside},
 		{"findings", .of_bytes = check_findings},
+		{"managed", .of_bytes = check_managed},
+		{"installed", .of_string = check_installed},
+		{"k3s-token", .of_bytes = check_k3s_token},
+		{"drop-in", .of_string = check_drop_in},
+		{"apt-plan", .of_string = check_apt_plan},
 		{0},
 	};
 

@@ -5,6 +5,8 @@
  * input fails the workspace, which would stop deliveries.  Each function states the rest. */
 #include "tests/fuzz/parsers.h"
 
+#include "shim/app/doctor/promotion_relay.h"
+#include "shim/app/runtime/control.h"
 #include "shim/app/upgrade/records.h"
 #include "shim/base/audit.h"
 #include "shim/base/base64.h"
@@ -24,9 +26,12 @@
 #include "sync/fleet/objects/member.h"
 #include "sync/fleet/records/lineage.h"
 #include "sync/fleet/records/placement.h"
+#include "sync/fleet/records/removals.h"
 #include "sync/fleet/records/revision.h"
 #include "sync/fleet/records/trail.h"
 #include "sync/host/held_summary.h"
+#include "sync/hub/promotion_record.h"
+#include "sync/hub/report_list.h"
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/recovery_record.h"
 #include "sync/ledger/row_meta.h"
@@ -36,6 +41,12 @@
 #include "sync/rules/api_carrier.h"
 #include "sync/rules/hub_limit.h"
 #include "sync/rules/internal.h"
+
+/* The public function around this parser needs a running pair. */
+#include "shim/app/pair/hub_promotion.c" /* NOLINT(bugprone-suspicious-include) */
+
+#define NOW_MS 1000000
+#define UPTIME_S 100
 
 static struct rules *rules;
 static struct workspace work;
@@ -414,6 +425,112 @@ static void check_revision(struct bytes value)
 	free(again);
 }
 
+/* Whatever the record says, release 10 deletes an object on the terms that were noted for it,
+ * and does not change those of another object. */
+static void check_removal(json_t *record, bool is_approved, bool orphans)
+{
+	struct bytes key = BYTES_LITERAL("statefulsets/a/b"), other = BYTES_LITERAL("pods/a/c");
+	const struct removals release = {&revision_empty, &revision_empty, &key, 1, .sequence = 10};
+	const struct removal_terms before = removals_terms(record, key, 9, 10);
+	const struct removal_terms other_before = removals_terms(record, other, 0, 10);
+	struct removal_terms terms;
+
+	fuzz_must(!orphans || removals_note_orphaning(record, key));
+	fuzz_must(removals_note_release(record, &release, is_approved));
+	terms = removals_terms(record, key, 9, 10);
+	fuzz_must(terms.is_approved == (is_approved || before.is_approved));
+	fuzz_must(terms.orphans || !(orphans || (before.orphans && !is_approved)));
+	fuzz_must(!is_approved || !removals_terms(record, key, 10, 11).is_approved);
+	terms = removals_terms(record, other, 0, 10);
+	fuzz_must(terms.is_approved == other_before.is_approved);
+	fuzz_must(terms.orphans == other_before.orphans);
+	json_decref(record);
+}
+
+static void check_removals(const json_t *record)
+{
+	for (int i = 0; i < 4 && json_is_object(record); i++)
+		check_removal(json_deep_copy(record), i & 1, i & 2);
+}
+
+/* --- the promotion from the hub --------------------------------------------------------------- */
+
+static struct promotion_call relayed; /* as the server has parsed it */
+
+WRAP(control_request, int, const char *path, const char *const *words, int word_count,
+     control_receive_fn *receive, void *context)
+{
+	(void)path, (void)receive, (void)context;
+	return !parse(words[word_count - 1], &relayed);
+}
+
+/* A hub's answer to a report.  The server gets the exact IDs, and a deadline within an hour. */
+static void check_relay(const json_t *answer)
+{
+	json_t *recorded = json_pack("{si}", "uptime-s", UPTIME_S);
+
+	relayed = (struct promotion_call){0};
+	promotion_relay(recorded, answer);
+	json_decref(recorded);
+	if (!relayed.state[0])
+		return;
+	fuzz_must(strlen(relayed.state) == 16 && strlen(relayed.outcome.id) == 16);
+	fuzz_must(object_json_is(answer, "promotion.id", relayed.outcome.id));
+	fuzz_must(object_json_is(answer, "promotion.state", relayed.state));
+	fuzz_must(relayed.deadline_s >= UPTIME_S && relayed.deadline_s <= UPTIME_S + 3600);
+}
+
+/* Only an open request is delivered, in time, to the machine and state for which it was made. */
+static void check_delivery(const struct promotion_edit *edit, const json_t *report)
+{
+	const json_t *request = json_object_get(edit->record, "promotion");
+	const bool was_open = object_json_is(request, "phase", "pending") ||
+			      object_json_is(request, "phase", "delivered");
+	const char *machine = object_json_text(report, "machine-id");
+	const char *state = object_json_text(report, "waiting.state");
+	json_t *answer = json_object();
+
+	promotion_record_receive(edit, report, answer);
+	if (json_object_size(answer)) {
+		fuzz_must(was_open && object_json_is(request, "phase", "delivered"));
+		fuzz_must(object_json_integer(request, "expires-ms") > NOW_MS);
+		fuzz_must(object_json_is(request, "machine-id", machine));
+		fuzz_must(object_json_is(request, "state", state));
+		fuzz_must(object_json_is(report, "waiting.verdict", "granted"));
+		check_relay(answer);
+	}
+	json_decref(answer);
+}
+
+/* A line with the hub's stored record of a site, and then a report.  No record keeps the hub from
+ * noting a member's epoch, or keeps a request open after it was canceled. */
+static void check_promotion(struct bytes text)
+{
+	const struct promotion_order order = {"0123456789abcdef", "user", 60000};
+	const struct bytes line = slice_cut(&text, '\n');
+	json_t *record = json_loadb((const char *)line.data, line.size, 0, NULL);
+	json_t *machines = report_list_restore(json_object_get(record, "machines"));
+	json_t *report = report_list_decode(text, 1, NOW_MS);
+	const struct promotion_edit edit = {record, NOW_MS, .changes = json_array()};
+	char problem[PROBLEM_BYTES] = "";
+
+	if (!json_object_set_new(record, "machines", machines) && report) {
+		fuzz_must(report_list_add(machines, report));
+		check_delivery(&edit, report);
+		if (object_json_is(report, "promotion.member", "first") &&
+		    promotion_is_id(object_json_text(report, "promotion.pair")))
+			fuzz_must(object_json_integer(record, "pair-epochs.first.epoch") ==
+				  object_json_integer(report, "promotion.epoch"));
+		promotion_record_cancel(&edit);
+		fuzz_must(!promotion_record_cancel(&edit));
+		fuzz_must(promotion_record_request(&edit, &order, problem) || problem[0]);
+		check_delivery(&edit, report);
+	}
+	json_decref(edit.changes);
+	json_decref(report);
+	json_decref(record);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const struct fuzz_parser parsers[] = {
@@ -438,6 +555,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		{"withdrawn", .of_bytes = check_withdrawn},
 		{"wait", .of_bytes = check_wait_mark},
 		{"revision", .of_bytes = check_revision},
+		{"removals", .of_json = check_removals},
+		{"relay", .of_json = check_relay},
+		{"promotion", .of_bytes = check_promotion},
 		{0},
 	};
 

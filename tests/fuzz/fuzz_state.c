@@ -23,10 +23,12 @@
 #include "sync/engine/resync/stage.h"
 #include "sync/ledger/breaker.h"
 #include "sync/ledger/divergence_write.h"
+#include "sync/ledger/former_owners.h"
 #include "sync/ledger/reveal_record.h"
 #include "tests/fuzz/damage.h"
 #include "tests/lib/store_rig.h"
 
+#include <openssl/crypto.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -37,6 +39,8 @@
 #define FRAME_BYTES (FRAME_HEADER_BYTES + (size_t)DB_PAGE_BYTES)
 #define NOW_MS 1000000
 #define SECRET "/registry/secrets/a/b"
+#define OWNER_BYTES ((size_t)8)
+#define OWNERS_BYTES_MAX (FORMER_OWNERS_MAX * OWNER_BYTES)
 #define OWN_ENTRY "journal/own"
 
 static const struct space whole_store;
@@ -63,6 +67,8 @@ int LLVMFuzzerInitialize(int *arg_count, char ***args)
 	fuzz_quiet();
 	fuzz_must(!rules_builtin(PROFILE_TWIN, &rules));
 	rig_open(&rig);
+	/* The exit handler of OpenSSL must run after the writer thread has freed its state. */
+	fuzz_must(OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CRYPTO_STRINGS, NULL));
 	atexit(close_rig);
 	rig_put(&rig, SECRET, "k8s:enc:");
 	fuzz_must(!mkdir(in_rig("kedge.db.corrupt-1"), 0700));
@@ -461,20 +467,60 @@ static void check_proofs(struct bytes value)
 		fuzz_must(proof.revision >= 0 && proof.revision <= REV_MAIN_MAX);
 }
 
+#define OWNED(references) \
+	((struct shown){.present = true, \
+			.value = BYTES_LITERAL("{\"kind\":\"A\",\"apiVersion\":\"v1\"," \
+					       "\"metadata\":{\"uid\":\"u\"" references "}}")})
+
+static enum err lose_owner(struct apply *store, void *context)
+{
+	static const struct stamper stamper;
+	const struct bytes *before = context;
+	struct space_apply apply = {&whole_store, store};
+	bool was_known, is_known, found;
+	struct bytes after;
+	size_t dropped;
+	enum err e = former_owners_has(&apply, BYTES_LITERAL("o"), &was_known);
+
+	fuzz_must(e == former_owners_note(&stamper, &apply,
+					  OWNED(",\"ownerReferences\":[{\"uid\":\"o\"}]"),
+					  OWNED(""), &rig.arena));
+	fuzz_must(!space_get_state(&apply, record_named("former-owners"), &found, &after));
+	if (before->size % OWNER_BYTES || before->size > OWNERS_BYTES_MAX) {
+		fuzz_must(e == ERR_DAMAGED && bytes_equal(*before, after));
+		return ERR_OK;
+	}
+	dropped = !was_known && before->size == OWNERS_BYTES_MAX ? OWNER_BYTES : 0;
+	fuzz_must(!e && after.size == before->size + (was_known ? 0 : OWNER_BYTES) - dropped);
+	for (size_t at = dropped; at < before->size; at += OWNER_BYTES)
+		fuzz_must(memmem(after.data, after.size, before->data + at, OWNER_BYTES));
+	fuzz_must(!former_owners_has(&apply, BYTES_LITERAL("o"), &is_known) && is_known);
+	return ERR_OK;
+}
+
+/* The former owners.  After a "+", zeros are appended for all but two entries of a full list.
+ * A new owner is remembered, and displaces only the oldest entry of a full list. */
+static void check_owners(struct bytes input)
+{
+	const size_t padding = slice_skip(&input, "+") ? OWNERS_BYTES_MAX - 2 * OWNER_BYTES : 0;
+	uint8_t *list = arena_calloc(&rig.arena, input.size + padding + 1, 1);
+	struct bytes value = bytes_of(list, input.size + padding);
+
+	fuzz_must(list);
+	memcpy(list, input.data, input.size);
+	set_record(&rig, record_named("former-owners"), value);
+	fuzz_must(!commit(&rig, lose_owner, &value));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const struct fuzz_parser parsers[] = {
-		{"donor", .of_bytes = check_donor},
-		{"merge", .of_bytes = check_merge},
-		{"shm", .of_bytes = check_wal_index},
-		{"reveal", .of_bytes = check_reveal},
-		{"staged", .of_bytes = check_staged},
-		{"holds", .of_bytes = check_site_holds},
-		{"breaker", .of_bytes = check_breaker},
-		{"encrypted", .of_bytes = check_encrypted},
-		{"span", .of_bytes = check_span},
-		{"proofs", .of_bytes = check_proofs},
-		{0},
+		{"donor", .of_bytes = check_donor},	{"merge", .of_bytes = check_merge},
+		{"shm", .of_bytes = check_wal_index},	{"reveal", .of_bytes = check_reveal},
+		{"staged", .of_bytes = check_staged},	{"holds", .of_bytes = check_site_holds},
+		{"breaker", .of_bytes = check_breaker}, {"encrypted", .of_bytes = check_encrypted},
+		{"span", .of_bytes = check_span},	{"proofs", .of_bytes = check_proofs},
+		{"owners", .of_bytes = check_owners},	{0},
 	};
 
 	fuzz_parsers_run(parsers, bytes_of(data, size));
