@@ -350,7 +350,11 @@ static enum err finish_manual(void *context, const struct rebuild *rebuild, stru
 	if (!e)
 		e = conn_setting_get(target, SETTING_CLUSTER_ID, 0, &id);
 	repair->chosen_id = (uint64_t)id;
-	return e;
+	if (e || manual->is_dry_run)
+		return e;
+	/* A crash may follow the installation.  Until then, no database has this new ID. */
+	repair->state.member.history.chosen_id = repair->chosen_id;
+	return pair_state_write(&repair->state, problem);
 }
 
 enum err repair_rebuild(const struct rebuild_options *options, struct check_report *report,

@@ -395,8 +395,9 @@ static void test_a_failed_recovery_leaves_the_member_empty(void **state)
 		save();
 		if (FAILING(repair_lead_after_loss(&any_loss, problem))) {
 			if (install_was_interrupted("."))
-				continue;
-			assert_true(text_is("kedge.db", NULL));
+				assert_int_equal(install_replace(".", problem), ERR_OK);
+			else
+				assert_true(text_is("kedge.db", NULL));
 		}
 		if (text_is("kedge.db", NULL))
 			assert_int_equal(repair_lead_after_loss(&any_loss, problem), ERR_OK);
