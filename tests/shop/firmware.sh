@@ -89,6 +89,7 @@ mount_cgroups() {
 	mount -t tmpfs -o mode=755 none "$groups"
 	while IFS=: read -r _ options _; do
 		name=${options#name=}
+		grep -q "^/sys/fs/cgroup/${name:-unified}/" "$dir/cgroups" || continue
 		mkdir "$groups/${name:-unified}"
 		if [ -z "$options" ]; then
 			mount -t cgroup2 cgroup2 "$groups/unified"

@@ -49,6 +49,8 @@ cgroups_of() {
 	while IFS=: read -r _ names path; do
 		names=${names#name=}
 		if [ ! -f /sys/fs/cgroup/cgroup.controllers ]; then
+			# The systemd of a container can create hierarchies that the host has not mounted.
+			mountpoint -q "/sys/fs/cgroup/${names:-unified}" || continue
 			echo "/sys/fs/cgroup/${names:-unified}${path%/}/${work##*/}-$1"
 		elif [ -z "$names" ]; then
 			echo "/sys/fs/cgroup${path%/*}/${work##*/}-$1"
