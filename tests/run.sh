@@ -47,6 +47,7 @@ part client_access tests/cli/doors.sh
 part user_files tests/cli/files.py
 part backups tests/cli/backups.py build/kedge
 part pair_commands tests/pair/commands.sh
+part pair_identity_changes tests/pair/identity_changes.py build/kedge
 part pair_lineage tests/pair/lineage.py build/kedge
 part pair_merges tests/pair/merges.py build/kedge
 part pair_bad_disk tests/pair/bad_disk.py build/kedge

@@ -102,7 +102,7 @@ static bool take_about(struct bytes text, struct enrol_identity *about)
 	return about->name[0] && about->issued_s && about->hub_count;
 }
 
-static bool take_parts(struct bytes text, struct identity_file *identity)
+bool identity_parse(struct bytes text, struct identity_file *identity)
 {
 	X509 *ca;
 
@@ -128,7 +128,7 @@ enum err identity_load(const char *folder, struct identity_file *ret_identity,
 	bool found = false;
 	enum err e = file_read(folder, IDENTITY_FILE, &text, &found, problem);
 
-	if (!e && found && !take_parts(buffer_bytes(&text), &identity))
+	if (!e && found && !identity_parse(buffer_bytes(&text), &identity))
 		e = problem_say(problem, ERR_DAMAGED,
 				"%.200s/" IDENTITY_FILE
 				" is corrupt. Restore it from a backup, or run `kedge join "

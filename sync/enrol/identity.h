@@ -24,6 +24,8 @@ struct identity_file {
 void identity_fini(struct identity_file *identity);
 enum err identity_load(const char *folder, struct identity_file *ret_identity,
 		       char problem[ENROL_PROBLEM_BYTES]);
+/* Fills a zeroed identity, which needs identity_fini() even after a failure. */
+bool identity_parse(struct bytes text, struct identity_file *identity);
 enum err identity_save(const char *folder, const struct identity_file *identity,
 		       char problem[ENROL_PROBLEM_BYTES]);
 bool identity_print_ca(const struct identity_file *identity, struct buffer *pem);

@@ -5,7 +5,6 @@
 #include "sync/enrol/identity.h"
 #include "sync/enrol/problem.h"
 #include "sync/enrol/site_keys.h"
-#include "sync/wire.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -13,7 +12,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define NAME_BYTES_MAX 255
 #define NOTE_FILE "sync/follows"
 
 /* --- the files of a bundle -------------------------------------------------------------------- */
@@ -65,6 +63,11 @@ static void free_list(struct dirent **names, int count)
 
 /* --- creating a bundle ------------------------------------------------------------------------ */
 
+bool identity_bundle_put(struct buffer *bundle, const char *name, struct bytes contents)
+{
+	return wire_put_bytes(bundle, bytes_of_string(name)) && wire_put_bytes(bundle, contents);
+}
+
 static enum err add(const char *folder, const char *name, struct buffer *bundle,
 		    char problem[ENROL_PROBLEM_BYTES])
 {
@@ -72,9 +75,7 @@ static enum err add(const char *folder, const char *name, struct buffer *bundle,
 	bool found = false;
 	enum err e = file_read(folder, name, &contents, &found, problem);
 
-	if (!e && found &&
-	    !(wire_put_bytes(bundle, bytes_of_string(name)) &&
-	      wire_put_bytes(bundle, buffer_bytes(&contents))))
+	if (!e && found && !identity_bundle_put(bundle, name, buffer_bytes(&contents)))
 		e = problem_no_memory(problem);
 	secret_fini(&contents);
 	return e;
@@ -96,11 +97,12 @@ enum err identity_bundle_gather(const char *data_dir, struct buffer *bundle,
 
 /* --- installing a bundle ---------------------------------------------------------------------- */
 
-static bool next(struct wire *wire, char name[NAME_BYTES_MAX + 1], struct bytes *ret_contents)
+bool identity_bundle_next(struct wire *wire, char name[BUNDLE_NAME_BYTES_MAX + 1],
+			  struct bytes *ret_contents)
 {
 	struct bytes bytes;
 
-	if (!wire_take_bytes(wire, NAME_BYTES_MAX, &bytes) ||
+	if (!wire_take_bytes(wire, BUNDLE_NAME_BYTES_MAX, &bytes) ||
 	    !wire_take_bytes(wire, IDENTITY_BUNDLE_BYTES_MAX, ret_contents))
 		return false;
 	memcpy(name, bytes.data, bytes.size);
@@ -109,55 +111,54 @@ static bool next(struct wire *wire, char name[NAME_BYTES_MAX + 1], struct bytes 
 }
 
 /* A bundle is installed only if all of it is valid. */
-static bool is_valid(struct bytes bundle)
+enum err identity_bundle_check(struct bytes bundle, char problem[ENROL_PROBLEM_BYTES])
 {
 	struct wire wire = wire_of(bundle);
-	char name[NAME_BYTES_MAX + 1];
+	char name[BUNDLE_NAME_BYTES_MAX + 1];
 	struct bytes contents;
 
 	while (wire_left(&wire))
-		if (!next(&wire, name, &contents))
-			return false;
-	return true;
+		if (!identity_bundle_next(&wire, name, &contents))
+			return problem_say(problem, ERR_MALFORMED,
+					   "cannot read the sync files that the other member sent. "
+					   "Run the same version of kedge on both members");
+	return ERR_OK;
 }
 
-static bool find(struct bytes bundle, const char *wanted, struct bytes *ret_contents)
+bool identity_bundle_find(struct bytes bundle, const char *wanted, struct bytes *ret_contents)
 {
 	struct wire wire = wire_of(bundle);
-	char name[NAME_BYTES_MAX + 1];
+	char name[BUNDLE_NAME_BYTES_MAX + 1];
 
-	while (wire_left(&wire) && next(&wire, name, ret_contents))
+	while (wire_left(&wire) && identity_bundle_next(&wire, name, ret_contents))
 		if (!strcmp(name, wanted))
 			return true;
 	*ret_contents = bytes_of(NULL, 0);
 	return false;
 }
 
-bool identity_bundle_same_site(struct bytes a, struct bytes b)
+bool identity_bundle_same_file(struct bytes a, struct bytes b, const char *name)
 {
 	struct bytes one, other;
 
-	find(a, IDENTITY_FILE, &one);
-	find(b, IDENTITY_FILE, &other);
-	return bytes_equal(one, other);
+	return identity_bundle_find(a, name, &one) == identity_bundle_find(b, name, &other) &&
+	       bytes_equal(one, other);
 }
 
 static enum err replace(const char *folder, const char *name, struct bytes contents,
-			bool *ret_changed, char problem[ENROL_PROBLEM_BYTES])
+			char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer before = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
 	bool found = false;
 	enum err e = file_read(folder, name, &before, &found, problem);
 
-	if (!e && (!found || !bytes_equal(buffer_bytes(&before), contents))) {
-		*ret_changed = true;
+	if (!e && (!found || !bytes_equal(buffer_bytes(&before), contents)))
 		e = file_replace(folder, name, contents, problem);
-	}
 	secret_fini(&before);
 	return e;
 }
 
-static enum err remove_others(const char *folder, struct bytes bundle, bool *ret_changed,
+static enum err remove_others(const char *folder, struct bytes bundle,
 			      char problem[ENROL_PROBLEM_BYTES])
 {
 	struct dirent **names = NULL;
@@ -166,9 +167,8 @@ static enum err remove_others(const char *folder, struct bytes bundle, bool *ret
 	enum err e = list(folder, &names, &count, problem);
 
 	for (int i = 0; i < count && !e; i++) {
-		if (find(bundle, names[i]->d_name, &contents))
+		if (identity_bundle_find(bundle, names[i]->d_name, &contents))
 			continue;
-		*ret_changed = true;
 		e = file_remove(folder, names[i]->d_name, problem);
 	}
 	free_list(names, count);
@@ -189,43 +189,57 @@ static bool is_same(const struct identity_file *a, const struct site_keys *b)
 	       site_keys_find(b, a->pair.key) < b->count;
 }
 
-static enum err take(const char *folder, struct bytes bundle, bool *ret_changed,
+static enum err check_unchanged(const char *data_dir, struct bytes expected,
+				char problem[ENROL_PROBLEM_BYTES])
+{
+	struct buffer current = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
+	enum err e = identity_bundle_gather(data_dir, &current, problem);
+
+	if (!e && !bytes_equal(buffer_bytes(&current), expected))
+		e = ERR_AGAIN;
+	secret_fini(&current);
+	return e;
+}
+
+static enum err take(const char *data_dir, struct bytes bundle, const struct bytes *expected,
 		     char problem[ENROL_PROBLEM_BYTES])
 {
 	struct wire wire = wire_of(bundle);
-	char name[NAME_BYTES_MAX + 1];
+	char name[BUNDLE_NAME_BYTES_MAX + 1];
 	struct bytes contents;
 	enum err e = ERR_OK;
+	char folder[PATH_BYTES];
 	int lock;
 
-	e = folder_lock(folder, &lock, problem);
+	e = folder_lock(folder_of(data_dir, folder), &lock, problem);
 	if (e)
 		return e;
-	while (!e && wire_left(&wire) && next(&wire, name, &contents))
-		e = replace(folder, name, contents, ret_changed, problem);
+	if (expected)
+		e = check_unchanged(data_dir, *expected, problem);
+	while (!e && wire_left(&wire) && identity_bundle_next(&wire, name, &contents))
+		e = replace(folder, name, contents, problem);
 	if (!e)
-		e = remove_others(folder, bundle, ret_changed, problem);
+		e = remove_others(folder, bundle, problem);
 	folder_unlock(lock);
 	return e;
 }
 
-enum err identity_bundle_take(const char *data_dir, struct bytes bundle, bool *ret_changed,
-			      bool *ret_is_another, char problem[ENROL_PROBLEM_BYTES])
+enum err identity_bundle_take(const char *data_dir, struct bytes bundle,
+			      const struct bytes *expected, bool *ret_is_another,
+			      char problem[ENROL_PROBLEM_BYTES])
 {
 	struct identity_file before = {0};
 	struct site_keys now = {.count = 0};
 	char folder[PATH_BYTES], unread[ENROL_PROBLEM_BYTES];
-	enum err e = is_valid(bundle)
-			     ? folder_make(data_dir, false, folder, problem)
-			     : problem_say(problem, ERR_MALFORMED,
-					   "cannot read the sync files that the other member sent. "
-					   "Run the same version of kedge on both members");
+	enum err e = identity_bundle_check(bundle, problem);
 
-	*ret_changed = *ret_is_another = false;
+	if (!e)
+		e = folder_make(data_dir, false, folder, problem);
+	*ret_is_another = false;
 	if (e)
 		return e;
 	identity_load(folder, &before, unread); /* a corrupt file is replaced */
-	e = take(folder, bundle, ret_changed, problem);
+	e = take(data_dir, bundle, expected, problem);
 	if (!e)
 		e = site_keys_load(folder, &now, problem);
 	*ret_is_another = !e && !is_same(&before, &now);

@@ -16,5 +16,7 @@
 bool shared_list_is_copy(const char *data_dir);
 /* Returns true once the etcd has the list, and at once for a hub that has never used an etcd. */
 bool shared_list_wait(const char *data_dir);
+/* The same for the other member of a pair.  Releases before 0.6.0 cannot confirm a change. */
+bool shared_list_wait_for_peer(const char *data_dir);
 
 #endif

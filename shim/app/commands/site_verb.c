@@ -10,6 +10,7 @@
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/pair/pair.h"
 #include "sync/enrol/hub.h"
 #include "sync/enrol/identity_bundle.h"
 #include "sync/enrol/list.h"
@@ -70,6 +71,18 @@ static enum err open_hub(struct site_task *task)
 	return ERR_MALFORMED;
 }
 
+static void await_copies(const char *data_dir)
+{
+	if (!shared_list_wait(data_dir))
+		fprintf(stderr, "kedge: warning: the change is saved at this hub but has not "
+				"reached the etcd, so other hubs do not apply it yet. Check `kedge "
+				"status` here, or run the command on another hub\n");
+	if (pair_is_configured(data_dir) && !shared_list_wait_for_peer(data_dir))
+		fprintf(stderr, "kedge: warning: the change is saved at this member but has not "
+				"reached the other one, which would lack it after a failover. Check "
+				"`kedge pair status` and the other member's log\n");
+}
+
 static int run(const struct invocation *call, site_fn *fn, const char *operation, bool is_audited)
 {
 	const char *from = invocation_text(call, "--from");
@@ -92,11 +105,8 @@ static int run(const struct invocation *call, site_fn *fn, const char *operation
 	enrol_hub_close(task.hub);
 	enrol_batch_fini(&task.batch);
 	/* A new site needs no wait: its join is confirmed by the etcd. */
-	if (!e && is_audited && strcmp(call->command, "site add") != 0 &&
-	    !shared_list_wait(call->location.data_dir))
-		fprintf(stderr, "kedge: warning: the change is saved at this hub but has not "
-				"reached the etcd, so other hubs do not apply it yet. Check `kedge "
-				"status` here, or run the command on another hub\n");
+	if (!e && is_audited && strcmp(call->command, "site add") != 0)
+		await_copies(call->location.data_dir);
 	entry.result = e ? task.problem : NULL;
 	if (is_audited)
 		audit_leave(call->location.data_dir, &entry);

@@ -2,15 +2,20 @@
 #include "shim/app/pair/identity_sync.h"
 
 #include "shim/base/log.h"
-#include "sync/enrol/identity_bundle.h"
+#include "sync/enrol/bundle_base.h"
 #include "sync/enrol/site_keys.h"
 
+#include <openssl/sha.h>
 #include <stdlib.h>
 
 /* The first byte of a message. */
 #define MESSAGE_REQUEST 1
 #define MESSAGE_IDENTITY 2
 #define MESSAGE_READS_KEYS 3 /* precedes the others since 0.6.0; see site_keys_note_peer() */
+#define MESSAGE_LEADS 4 /* follows it if the sender leads */
+#define MESSAGE_STORED 5 /* the SHA-256 of the leader's bundle, and the merged one if it differs */
+
+#define RETRY_S 3
 
 /* For how long the pair must have been in sync before a member restarts for a new identity. */
 #define OPERATOR_WAIT_S 60 /* the operator is about to restart the member that has joined */
@@ -26,6 +31,8 @@ struct identity_sync {
 	uint64_t session; /* in which `agreed` was exchanged; 0: none */
 	struct buffer agreed;
 	uint64_t reads_keys_session; /* in which the peer last sent MESSAGE_READS_KEYS */
+	bool peer_leads;	     /* as of its latest message */
+	unsigned retry_s;	     /* until the exchange is repeated; 0: it need not be */
 	bool is_peer_excluded;
 	bool must_restart; /* the stored identity differs from that of the running server */
 	bool awaits_operator;
@@ -65,6 +72,8 @@ static enum err send_message(struct identity_sync *sync, uint8_t kind, struct by
 			     ? ERR_STOPPED
 			     : send_frame(sync, MESSAGE_READS_KEYS, bytes_of(NULL, 0));
 
+	if (!e && leads(sync->role))
+		e = send_frame(sync, MESSAGE_LEADS, bytes_of(NULL, 0));
 	return e ? e : send_frame(sync, kind, bundle);
 }
 
@@ -96,7 +105,7 @@ static bool is_agreed(const struct identity_sync *sync, struct bytes bundle)
 	struct bytes agreed = buffer_bytes(&sync->agreed);
 
 	return leads(sync->role) ? bytes_equal(bundle, agreed)
-				 : identity_bundle_same_site(bundle, agreed);
+				 : identity_bundle_same_file(bundle, agreed, IDENTITY_FILE);
 }
 
 /* The leader sends every change.  The follower sends only a new site identity that an operator
@@ -121,14 +130,79 @@ static void send_identity(struct identity_sync *sync)
 
 /* --- receiving -------------------------------------------------------------------------------- */
 
-static void receive_identity(struct identity_sync *sync, uint64_t session, struct bytes theirs)
+static void note_failure(struct identity_sync *sync, const char *problem)
+{
+	log_error("pair: cannot store the sync identity; will retry", LOG_STRING("error", problem));
+	sync->retry_s = RETRY_S;
+}
+
+static void save_base(struct identity_sync *sync, struct bytes bundle)
 {
 	char problem[ENROL_PROBLEM_BYTES] = "";
-	bool changed = false, is_another = false;
+
+	if (bundle_base_save(sync->data_dir, bundle, problem))
+		note_failure(sync, problem);
+}
+
+static bool store(struct identity_sync *sync, struct bytes bundle, const struct bytes *expected)
+{
+	char problem[ENROL_PROBLEM_BYTES] = "";
+	bool is_another = false;
+	enum err e = identity_bundle_take(sync->data_dir, bundle, expected, &is_another, problem);
+
+	if (e == ERR_AGAIN) /* The next tick sends the newer files, and the peer merges again. */
+		return false;
+	if (e)
+		note_failure(sync, problem);
+	/* A running hub reads its CA only during a rotation. */
+	if (is_another || (expected && !identity_bundle_same_file(*expected, bundle, "ca.pem"))) {
+		log_info("pair: the pair's sync identity has changed; this member will restart to "
+			 "use it");
+		plan_restart(sync);
+	}
+	return !e;
+}
+
+static bool store_merged(struct identity_sync *sync, struct bytes ours, struct bytes leaders)
+{
+	struct buffer merged = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
+	char problem[ENROL_PROBLEM_BYTES] = "";
+	bool is_stored = false;
+
+	if (bundle_base_merge(sync->data_dir, ours, leaders, &merged, problem))
+		note_failure(sync, problem);
+	else
+		is_stored = store(sync, buffer_bytes(&merged), NULL);
+	identity_bundle_fini(&merged);
+	return is_stored;
+}
+
+static void confirm(struct identity_sync *sync, struct bytes leaders, bool was_merged)
+{
+	struct buffer answer = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
+	struct bytes ours = buffer_bytes(&sync->agreed);
+	bool has_changes = was_merged && !bytes_equal(ours, leaders);
+	uint8_t hash[SHA256_DIGEST_LENGTH];
+
+	save_base(sync, has_changes ? leaders : bytes_of(NULL, 0));
+	if (!SHA256(leaders.data, leaders.size, hash) ||
+	    !buffer_append(&answer, bytes_of(hash, sizeof(hash))) ||
+	    (has_changes && !buffer_append(&answer, ours)) ||
+	    send_message(sync, MESSAGE_STORED, buffer_bytes(&answer)))
+		sync->retry_s = RETRY_S;
+	identity_bundle_fini(&answer);
+}
+
+static void receive_identity(struct identity_sync *sync, uint64_t session, struct bytes theirs)
+{
+	bool merges = sync->peer_leads && bundle_base_may_exist(sync->data_dir), is_stored;
 	struct buffer ours;
 
-	if (!gather(sync, &ours))
+	/* Two leaders would swap their files, so they wait until one of them follows. */
+	if ((sync->peer_leads && leads(sync->role)) || !gather(sync, &ours)) {
+		sync->retry_s = RETRY_S;
 		return;
+	}
 	/* This member joined a hub before the members connected, so the pair adopts its
 	 * identity. */
 	if (ours.size && !theirs.size) {
@@ -136,25 +210,52 @@ static void receive_identity(struct identity_sync *sync, uint64_t session, struc
 		agree(sync, session, &ours);
 		return;
 	}
+	is_stored = merges ? store_merged(sync, buffer_bytes(&ours), theirs)
+			   : store(sync, theirs, NULL);
 	identity_bundle_fini(&ours);
-	if (identity_bundle_take(sync->data_dir, theirs, &changed, &is_another, problem))
-		log_error("pair: cannot store the sync identity received from the other member",
-			  LOG_STRING("error", problem));
 	if (!leads(sync->role)) /* the directory may be new */
 		identity_bundle_follow(sync->data_dir, true);
-	if (is_another) {
-		log_info("pair: the pair's sync identity has changed; this member will restart to "
-			 "use it");
-		plan_restart(sync);
-	}
-	if (gather(sync, &ours))
-		agree(sync, session, &ours);
+	else if (!is_stored) /* A repeated exchange would overwrite the follower's new identity. */
+		sync->retry_s = 0;
+	if (!gather(sync, &ours))
+		return;
+	agree(sync, session, &ours);
+	if (is_stored && sync->peer_leads)
+		confirm(sync, theirs, merges);
+	else if (is_stored && leads(sync->role))
+		save_base(sync, theirs);
+}
+
+/* An answer to an earlier bundle is ignored, because the answer to the latest one follows. */
+static void receive_confirmation(struct identity_sync *sync, struct bytes answer)
+{
+	const struct bytes sent = buffer_bytes(&sync->agreed);
+	uint8_t hash[SHA256_DIGEST_LENGTH];
+
+	if (answer.size < sizeof(hash) || !SHA256(sent.data, sent.size, hash) ||
+	    memcmp(hash, answer.data, sizeof(hash)) != 0)
+		return;
+	save_base(sync, sent);
+	if (answer.size > sizeof(hash) &&
+	    store(sync, bytes_of(answer.data + sizeof(hash), answer.size - sizeof(hash)), &sent))
+		log_info("pair: took over the changes to the sync identity that only the other "
+			 "member had");
 }
 
 static void receive(struct identity_sync *sync, uint64_t session, struct bytes bytes)
 {
 	if (bytes.size == 1 && bytes.data[0] == MESSAGE_READS_KEYS) {
 		sync->reads_keys_session = session;
+		sync->peer_leads = false;
+	} else if (sync->reads_keys_session != session) {
+		/* Releases before 0.6.0 confirm nothing, so a base would become outdated. */
+		sync->peer_leads = false;
+		save_base(sync, bytes_of(NULL, 0));
+	}
+	if (bytes.size == 1 && bytes.data[0] == MESSAGE_LEADS) {
+		sync->peer_leads = true;
+	} else if (bytes.size && bytes.data[0] == MESSAGE_STORED && leads(sync->role)) {
+		receive_confirmation(sync, bytes_of(bytes.data + 1, bytes.size - 1));
 	} else if (bytes.size == 1 && bytes.data[0] == MESSAGE_REQUEST && leads(sync->role)) {
 		sync->session = 0;
 		send_identity(sync);
@@ -183,6 +284,15 @@ struct transport_receiver identity_sync_receiver(struct identity_sync *sync)
 
 void identity_sync_role(struct identity_sync *sync, enum pair_role role)
 {
+	struct buffer ours;
+
+	if (leads(role) && !bundle_base_may_exist(sync->data_dir) && gather(sync, &ours)) {
+		save_base(sync, buffer_bytes(&ours));
+		identity_bundle_fini(&ours);
+	}
+	/* A new leader sends even unchanged files, so that the former one can add its changes. */
+	if (leads(role) && !leads(sync->role) && sync->reads_keys_session == sync->session)
+		sync->session = 0;
 	if (role != sync->role) {
 		sync->settled_s = 0;
 		sync->awaits_operator = false;
@@ -210,6 +320,12 @@ bool identity_sync_tick(struct identity_sync *sync)
 {
 	uint64_t wait_s;
 
+	if (sync->retry_s && !--sync->retry_s) {
+		if (leads(sync->role))
+			sync->session = 0;
+		else
+			send_message(sync, MESSAGE_REQUEST, bytes_of(NULL, 0));
+	}
 	send_identity(sync);
 	if (sync->role != PAIR_LEADER && sync->role != PAIR_FOLLOWER)
 		return false;

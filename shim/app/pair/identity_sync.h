@@ -4,16 +4,19 @@
  *
  *     follower   request ------------>   leader
  *                <------------ bundle    and again within a second of each change
+ *                stored ------------->   with the changes that the leader lacks, if any
  *                bundle ------------->   if an operator ran `kedge join` at the follower
  *
  * A change at the leader is sent before a switchover completes.  If the identities differ when the
- * members connect, the leader's wins, unless the leader has none.
+ * members connect, the leader's wins, unless the leader has none.  However, a former leader keeps
+ * its unconfirmed changes (sync/enrol/bundle_base.h).  Only the follower merges, and the leader
+ * takes the result only if its own files have not changed meanwhile.
  *
  * A member restarts to use a new identity.  If it has clients, it first lets its peer restart and
  * catch up, because Kubernetes exits if outages in a row keep it from renewing a leader lease.
  *
  * Threads: the pair's.
- * Errors: are logged.  The follower repeats its request the next time that it catches up. */
+ * Errors: are logged, and the exchange is repeated. */
 #ifndef SHIM_APP_PAIR_IDENTITY_SYNC_H
 #define SHIM_APP_PAIR_IDENTITY_SYNC_H
 

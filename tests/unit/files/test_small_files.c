@@ -27,9 +27,9 @@ static void write_identity(const char *text)
 
 static enum err take(struct bytes bundle)
 {
-	bool changed, is_another;
+	bool is_another;
 
-	return identity_bundle_take(".", bundle, &changed, &is_another, problem);
+	return identity_bundle_take(".", bundle, NULL, &is_another, problem);
 }
 
 static void test_an_identity_is_gathered_completely_or_not_at_all(void **state)

@@ -1,0 +1,125 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""identity_changes.py KEDGE [--long | SCENARIO...] : a pair keeps the changes to its sites, CA and certificate."""
+import pathlib
+import re
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+from checks import require, soon  # noqa: E402
+from machines import PREFIX, TWIN, Member, run_all, start_hub  # noqa: E402
+
+
+def read(member, name):
+    path = member.directory / "sync" / name
+    return path.read_text() if path.exists() else ""
+
+
+def names(member):
+    return set(re.findall(r"^site: (\S+)", read(member, "sites.txt"), re.MULTILINE))
+
+
+def both_have(site, name, text):
+    soon(f"both members have the newer {name}", lambda: read(site.a, name) == read(site.b, name) == text)
+
+
+def both_list(site, *expected):
+    soon(f"both members list {expected}", lambda: names(site.a) == names(site.b) == set(expected))
+
+
+def hub_pair(site):
+    addresses = {name: site.new_address() for name in "ab"}
+    for name, address in addresses.items():
+        site.flags[name] = ["--sync-listen", address, "--sync-advertise", ",".join(addresses.values())]
+    a, b = site.create(witness=True)
+    for name in "kept", "revoked":
+        a.must("site", "add", name)
+    both_list(site, "kept", "revoked")
+    return a, b
+
+
+def rotate(hub, *steps):
+    for step in steps:
+        time.sleep(1)  # Certificates have whole seconds.
+        hub.must("site", "rotate-ca", step)
+
+
+def promote_outdated(a, b, change):
+    b.stop()
+    a.becomes("leads alone")
+    a.put("only-a")
+    change()
+    a.kill()
+    b.start()
+    b.becomes("waits")
+    b.must("pair", "promote", "--force")
+    b.put("only-b")
+
+
+def failover(site):
+    a, b = hub_pair(site)
+    warning = a.command("site", "remove", "revoked").stderr
+    a.kill()
+    require(f"the follower has a reported removal: {warning}", names(b) == {"kept"} and not warning)
+
+
+def follower_cannot_store(site, then):
+    a, b = hub_pair(site)
+    obstacle = b.directory / "sync/ca.next.pem.new"
+    obstacle.mkdir()
+    require("the command warns", "has not reached" in a.command("site", "rotate-ca", "--begin").stderr)
+    new_ca = read(a, "ca.next.pem")
+    require("only the leader has the new CA", new_ca and not read(b, "ca.next.pem"))
+    if then == "leads":
+        site.lead(b)
+    obstacle.rmdir()
+    both_have(site, "ca.next.pem", new_ca)
+
+
+def follower_is_damaged(site):
+    a, b = hub_pair(site)
+    site.lead(b)
+    b.must("site", "remove", "revoked")
+    a.stop()
+    (a.directory / "sync/sites.txt").write_text(read(a, "sites.txt").partition("\nsite: ")[0] + "\n")
+    a.start()
+    both_list(site, "kept")
+
+
+def both_led(site, rotations):
+    def change():
+        a.must("site", "add", "by-a")
+        if rotations == "two":
+            rotate(a, "--begin")
+    a, b = hub_pair(site)
+    promote_outdated(a, b, change)
+    b.must("site", "remove", "revoked")
+    rotate(b, "--begin", "--end")
+    new_ca, other_ca, shop = read(b, "ca.pem"), read(a, "ca.next.pem"), Member(site, "shop")
+    shop.must("join", b.ask("site", "add", "shop")["token"])
+    a.start()
+    both_list(site, "kept", "by-a", "shop")
+    both_have(site, "ca.pem", new_ca)
+    require("a CA that has lost is saved", read(a, "ca.discarded.pem") + read(b, "ca.discarded.pem") == other_ca)
+    shop.start()
+    shop.put(PREFIX + "new")
+    soon("a site of the new CA syncs", lambda: TWIN + PREFIX + "new" in a.keys())
+
+
+def site_renewed_alone(site):
+    hub = start_hub(site)
+    a, b = site.create(hub=hub)
+    both_have(site, "site.pem", read(a, "site.pem"))
+    promote_outdated(a, b, lambda: None)
+    rotate(hub, "--begin")
+    soon("the promoted member renews", lambda: "certificate was renewed" in b.log.read_text())
+    hub.stop()
+    renewed = read(b, "site.pem")
+    a.start()
+    both_have(site, "site.pem", renewed)
+
+
+SHORT = ["failover", "follower_cannot_store:leads", "follower_is_damaged"]
+LONG = ["both_led:one", "both_led:two", "site_renewed_alone", "follower_cannot_store:follows"]
+sys.exit(run_all(globals(), LONG + SHORT if "--long" in sys.argv else sys.argv[2:] or SHORT))
