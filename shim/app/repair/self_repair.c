@@ -10,6 +10,8 @@
 #include "shim/pair/state.h"
 #include "shim/repair/rebuild.h"
 #include "shim/repair/repair_log.h"
+#include "shim/snapshot/check.h"
+#include "shim/store/db/read_error.h"
 #include "shim/store/load.h"
 
 #include <signal.h>
@@ -122,6 +124,14 @@ static void drop_own_signal(void)
 		sigqueue(getpid(), SIGTERM, (union sigval){0});
 }
 
+static bool is_readable_again(const struct program *program)
+{
+	char problem[STORE_PROBLEM_BYTES];
+
+	return read_error_has_occurred() &&
+	       !store_check(program->config.data_dir, &(struct check_report){0}, problem);
+}
+
 int self_repair_run(struct program *program, int status)
 {
 	drop_own_signal();
@@ -131,6 +141,11 @@ int self_repair_run(struct program *program, int status)
 		status = paired_repair(program, status);
 	else if (status == EXIT_DAMAGED || atomic_load(&program->repairs))
 		status = repair_alone(program, status);
+	if (status == EXIT_DAMAGED && is_readable_again(program)) {
+		log_warn("the disk returned a read error, but the database is intact. kedge only "
+			 "needs a restart");
+		status = EXIT_FAULT;
+	}
 	index_free(program->last_index);
 	return status;
 }

@@ -3,6 +3,7 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/exit.h"
+#include "shim/store/db/read_error.h"
 #include "shim/store/db/row_crc.h"
 #include "shim/store/db/self_test.h"
 #include "shim/store/vfs/pages.h"
@@ -72,7 +73,7 @@ enum err conn_error(struct conn *conn, int code, const char *doing)
 {
 	if (code == SQLITE_IOERR_DATA) /* the page is named in the log */
 		return ERR_DAMAGED;
-	if (code == SQLITE_IOERR_CORRUPTFS)
+	if (read_error_note(code == SQLITE_IOERR_CORRUPTFS))
 		return fault(ERR_DAMAGED, "the disk cannot read a part of the database (%s)",
 			     doing);
 	switch (code & 0xff) {

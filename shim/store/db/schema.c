@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/db/schema.h"
 
+#include "shim/store/db/read_error.h"
 #include "shim/store/db/small_tables.h"
 #include "shim/store/read/pin.h"
 #include "shim/store/vfs/pages.h"
@@ -42,7 +43,7 @@ static enum err probe_failed(sqlite3 *db, const char *path, char *problem)
 				   "and permissions of the file and its directory",
 				   path, sqlite3_errmsg(db));
 	if (code == SQLITE_CORRUPT || sqlite3_extended_errcode(db) == SQLITE_IOERR_DATA ||
-	    sqlite3_extended_errcode(db) == SQLITE_IOERR_CORRUPTFS) /* an unreadable sector */
+	    read_error_note(sqlite3_extended_errcode(db) == SQLITE_IOERR_CORRUPTFS))
 		return problem_say(
 			problem, ERR_DAMAGED,
 			"cannot open %s: the database is corrupt (%s). Run `kedge check` for "

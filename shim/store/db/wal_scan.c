@@ -2,6 +2,7 @@
 #include "shim/store/db/wal_scan.h"
 
 #include "shim/base/limits.h"
+#include "shim/store/db/read_error.h"
 #include "shim/store/db/wal_index.h"
 #include "shim/store/vfs/page_sum.h"
 #include "shim/store/vfs/wal_format.h"
@@ -46,8 +47,9 @@ bool read_or_zero(int fd, uint8_t *to, size_t size, int64_t offset)
 	memset(to, 0, size);
 	while (size) {
 		size_t part = MIN(size, (size_t)(SECTOR_BYTES - offset % SECTOR_BYTES));
+		ssize_t got = pread(fd, to, part, offset);
 
-		is_whole &= pread(fd, to, part, offset) == (ssize_t)part;
+		is_whole &= !read_error_note(got < 0) && got == (ssize_t)part;
 		to += part;
 		offset += (int64_t)part;
 		size -= part;
@@ -418,7 +420,7 @@ static bool has_bad_sector(int fd)
 
 	while ((size = pread(fd, piece, sizeof(piece), offset)) > 0)
 		offset += size;
-	return size < 0 && errno == EIO;
+	return read_error_note(size < 0 && errno == EIO);
 }
 
 enum err wal_scan_open(struct wal_scan *scan, const char *wal_path, const char *db_path)

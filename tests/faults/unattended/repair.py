@@ -108,6 +108,20 @@ def repair_by_root_is_killed(site):
     ledger.check(server)
 
 
+def read_fails_once(site, name, number):
+    if subprocess.run(["strace", "true"], capture_output=True).returncode:
+        raise Skipped("it needs strace")
+    server = single(site)
+    server.put("key")
+    server.kill()
+    server.launcher = ["strace", "-D", "-P", server.directory / name, "-e", f"inject=pread64:error=EIO:when={number}"]
+    server.start()
+    require("the exit status lets systemd restart the server", server.process.wait(60) == 3)
+    server.launcher = []
+    server.start()
+    require("the server has its data", server.keys() == {"key"})
+
+
 def damage_goes_away(site):
     server, ledger = single(site), Ledger()
     ledger.write(server)
@@ -548,6 +562,6 @@ LONG = """no_copy_is_intact:value:stop alone_with_a_lost_value member_repairs_it
     running_leader_loses_its_wal hub_is_a_pair promoted_member_overwrites_a_lost_value first_pages_are_lost:0
     site_loses_both_databases:promote site_loses_both_databases:restore peer_waits_for_a_rebuild
     key_is_given_up_while_the_peer_runs:follower:stays key_is_given_up_while_the_peer_runs:leader:dies
-    repair_by_root_is_killed""".split()
+    repair_by_root_is_killed read_fails_once:kedge.db:2 read_fails_once:kedge.db-wal:1""".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SCENARIOS))
