@@ -14,7 +14,8 @@ static const char *const prefixes[] = {"ETCD_", "KEDGE_"};
  * flag or file should show (shim/app/serve/hosting.c). */
 static const char *const known[] = {"ETCD_CONFIG_FILE",	     "ETCD_VERSION",
 				    "ETCD_UNSUPPORTED_ARCH", "KEDGE_CONTROL_SOCKET",
-				    "ETCD_SYNC_ETCD_USER",   "ETCD_SYNC_ETCD_PASSWORD"};
+				    "ETCD_SYNC_ETCD_USER",   "ETCD_SYNC_ETCD_PASSWORD",
+				    "KEDGE_CHECK_DIR"};
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
