@@ -199,8 +199,8 @@ static enum err begin(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_P
 
 	if (hub->ca.next)
 		return problem_say(problem, ERR_BUSY,
-				   "cannot begin a CA rotation: one is already in progress. Finish "
-				   "it with `kedge site rotate-ca --end`");
+				   "cannot begin a CA rotation: one is already in progress. Run "
+				   "`kedge site rotate-ca` to see what it waits for");
 	e = pair_make(NULL, now_s + ENROL_CA_DAYS * DAY_S, &next, problem);
 	if (!e)
 		e = folder_lock(hub->folder, &lock, problem);
