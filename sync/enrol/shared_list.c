@@ -47,12 +47,17 @@ static bool wait_until(bool (*has_arrived)(const char *), const char *data_dir)
 	return true;
 }
 
-bool shared_list_wait(const char *data_dir)
+const char *shared_list_wait(const char *data_dir, bool is_paired)
 {
-	return !shared_list_is_copy(data_dir) || wait_until(is_shared, data_dir);
-}
-
-bool shared_list_wait_for_peer(const char *data_dir)
-{
-	return site_keys_has_old_peer(data_dir) || wait_until(bundle_base_is_current, data_dir);
+	if (shared_list_is_copy(data_dir) && !wait_until(is_shared, data_dir))
+		return "the change is saved at this hub but has not reached the etcd, so other "
+		       "hubs do not apply it yet. Check `kedge status` here, or run the command on "
+		       "another hub";
+	/* Releases before 0.6.0 cannot confirm a change. */
+	if (is_paired && !site_keys_has_old_peer(data_dir) &&
+	    !wait_until(bundle_base_is_current, data_dir))
+		return "the change is saved at this member but has not reached the other one, "
+		       "which would lack it after a failover. Check `kedge pair status` and the "
+		       "other member's log";
+	return NULL;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* shared_list.h - whether a change to a hub's list of sites has reached the etcd that hubs share.
+/* shared_list.h - whether a change to a hub's list of sites has reached the other hubs.
  *
  * `kedge site` changes the list in the data directory, and the running hub writes it to the etcd
  * within a second (enrol_hub_share()).  Until then the other hubs do not obey the change.
@@ -14,9 +14,7 @@
 
 /* Whether the list in the data directory is a copy of one in an etcd. */
 bool shared_list_is_copy(const char *data_dir);
-/* Returns true once the etcd has the list, and at once for a hub that has never used an etcd. */
-bool shared_list_wait(const char *data_dir);
-/* The same for the other member of a pair.  Releases before 0.6.0 cannot confirm a change. */
-bool shared_list_wait_for_peer(const char *data_dir);
+/* Waits until the etcd, or the other member of a pair, has the list.  Returns NULL or a warning. */
+const char *shared_list_wait(const char *data_dir, bool is_paired);
 
 #endif

@@ -73,14 +73,10 @@ static enum err open_hub(struct site_task *task)
 
 static void await_copies(const char *data_dir)
 {
-	if (!shared_list_wait(data_dir))
-		fprintf(stderr, "kedge: warning: the change is saved at this hub but has not "
-				"reached the etcd, so other hubs do not apply it yet. Check `kedge "
-				"status` here, or run the command on another hub\n");
-	if (pair_is_configured(data_dir) && !shared_list_wait_for_peer(data_dir))
-		fprintf(stderr, "kedge: warning: the change is saved at this member but has not "
-				"reached the other one, which would lack it after a failover. Check "
-				"`kedge pair status` and the other member's log\n");
+	const char *warning = shared_list_wait(data_dir, pair_is_configured(data_dir));
+
+	if (warning)
+		plain_line(stderr, "kedge: warning: %s", warning);
 }
 
 static int run(const struct invocation *call, site_fn *fn, const char *operation, bool is_audited)
