@@ -115,9 +115,13 @@ def site_renewed_alone(site):
     rotate(hub, "--begin")
     soon("the promoted member renews", lambda: "certificate was renewed" in b.log.read_text())
     hub.stop()
+    hub.command("site", "rotate-ca", "--end")  # It fails if the rotation has just ended by itself.
     renewed = read(b, "site.pem")
     a.start()
     both_have(site, "site.pem", renewed)
+    hub.start()
+    a.put(PREFIX + "new")
+    soon("the site syncs", lambda: TWIN + PREFIX + "new" in hub.keys())
 
 
 SHORT = ["failover", "follower_cannot_store:leads", "follower_is_damaged"]

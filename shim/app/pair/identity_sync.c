@@ -154,8 +154,11 @@ static bool store(struct identity_sync *sync, struct bytes bundle, const struct 
 		return false;
 	if (e)
 		note_failure(sync, problem);
-	/* A running hub reads its CA only during a rotation. */
-	if (is_another || (expected && !identity_bundle_same_file(*expected, bundle, "ca.pem"))) {
+	/* A member reads these two files when it begins to lead, and then keeps them in memory. */
+	if (expected)
+		is_another |= !identity_bundle_same_file(*expected, bundle, "ca.pem") ||
+			      !identity_bundle_same_file(*expected, bundle, IDENTITY_FILE);
+	if (is_another) {
 		log_info("pair: the pair's sync identity has changed; this member will restart to "
 			 "use it");
 		plan_restart(sync);
