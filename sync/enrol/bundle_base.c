@@ -6,12 +6,16 @@
 #include "sync/enrol/bundle_merge.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/problem.h"
+#include "sync/enrol/site_keys.h"
 
 #define BASE_FILE "pair-base"
 #define DISCARDED_FILE "ca.discarded.pem"
 #define DISCARDED_NOTE \
 	"each member had created a new CA for the sites. One was saved as sync/" DISCARDED_FILE \
 	", and the sites that trust only that CA must join again"
+#define SITES_NOTE \
+	"each member had changed the token or namespaces of the same site, and only one change " \
+	"remains. Compare `kedge site list` with the audit trails of both members"
 
 bool bundle_base_may_exist(const char *data_dir)
 {
@@ -62,7 +66,8 @@ enum err bundle_base_save(const char *data_dir, struct bytes bundle,
 	enum err e = ERR_OK;
 
 	folder_of(data_dir, folder);
-	if (!bundle.size)
+	/* Releases before 0.6.0 confirm nothing, so a base would become outdated. */
+	if (!bundle.size || site_keys_has_old_peer(data_dir))
 		return bundle_base_may_exist(data_dir) ? file_remove(folder, BASE_FILE, problem)
 						       : ERR_OK;
 	if (!make_base(bundle, &base))
@@ -91,15 +96,18 @@ enum err bundle_base_merge(const char *data_dir, struct bytes ours, struct bytes
 {
 	struct buffer base = load(data_dir);
 	const struct bundle_sides sides = {buffer_bytes(&base), ours, leaders};
-	struct bytes discarded = {0};
+	struct bundle_conflicts conflicts = {0};
 	char folder[PATH_BYTES];
 	enum err e = identity_bundle_check(leaders, problem);
 
-	if (!e && bundle_merge(&sides, merged, &discarded))
+	if (!e && bundle_merge(&sides, merged, &conflicts))
 		e = problem_no_memory(problem);
-	if (!e && discarded.size) {
+	if (!e && conflicts.has_sites)
+		loss_note_add(data_dir, SITES_NOTE);
+	if (!e && conflicts.ca.size) {
 		loss_note_add(data_dir, DISCARDED_NOTE);
-		e = file_replace(folder_of(data_dir, folder), DISCARDED_FILE, discarded, problem);
+		e = file_replace(folder_of(data_dir, folder), DISCARDED_FILE, conflicts.ca,
+				 problem);
 	}
 	secret_fini(&base);
 	return e;

@@ -4,10 +4,11 @@
 #include "sync/enrol/hub_internal.h"
 #include "sync/enrol/identity.h"
 #include "sync/enrol/list_merge.h"
+#include "sync/enrol/markers.h"
 
 struct bundle_choice {
 	bool is_related; /* both bundles belong to the same hub or site */
-	bool keeps_ca, keeps_certificate;
+	bool keeps_ca, keeps_certificate, has_conflicts;
 	struct buffer list; /* empty: the leader's */
 };
 
@@ -89,9 +90,48 @@ static enum err read_list(struct bytes bundle, struct site_list *list)
 	return e;
 }
 
+/* Whether the list looks restored or truncated.  Only an invitation normally disappears. */
+static bool is_rolled_back(const struct site_list *base, const struct site_list *list)
+{
+	for (size_t i = 0; i < base->count; i++) {
+		const struct enrol_site *before = &base->sites[i];
+		const struct enrol_site *now = list_find(list, bytes_of_string(before->name));
+
+		if (now ? list_decided_s(now) < list_decided_s(before)
+			: before->state != SITE_INVITED)
+			return true;
+		if (now && list_is_same_token(now, before) &&
+		    (now->state < before->state || now->expires_s < before->expires_s))
+			return true;
+	}
+	return false;
+}
+
+static bool is_set_differently(const struct enrol_site *a, const struct enrol_site *b)
+{
+	return !b || !list_is_same_token(a, b) || strcmp(a->namespaces, b->namespaces) != 0;
+}
+
+static bool has_conflicts(const struct list_sides *lists)
+{
+	for (size_t i = 0; i < lists->ours->count; i++) {
+		const struct enrol_site *ours = &lists->ours->sites[i];
+		const struct bytes name = bytes_of_string(ours->name);
+		const struct enrol_site *base = list_find(lists->agreed, name);
+		const struct enrol_site *leaders = list_find(lists->theirs, name);
+
+		if (leaders && is_set_differently(ours, leaders) &&
+		    is_set_differently(ours, base) && is_set_differently(leaders, base))
+			return true;
+	}
+	return false;
+}
+
 static enum err choose_hub_files(const struct bundle_sides *sides, struct bundle_choice *choice)
 {
 	struct site_list base = {0}, ours = {0}, leaders = {0}, merged = {0};
+	const struct site_list none = {0};
+	struct list_sides lists = {&base, &ours, &leaders, NULL};
 	char ignored[ENROL_PROBLEM_BYTES];
 	enum err e = read_list(sides->base, &base);
 
@@ -102,8 +142,10 @@ static enum err choose_hub_files(const struct bundle_sides *sides, struct bundle
 	if (!e && !memcmp(ours.shared_cluster.bytes, leaders.shared_cluster.bytes, SITE_BYTES)) {
 		choice->is_related = true;
 		choice->keeps_ca = is_our_rotation_further(sides);
-		e = list_merge(&(struct list_sides){&base, &ours, &leaders, NULL}, &merged,
-			       ignored);
+		choice->has_conflicts = has_conflicts(&lists);
+		if (is_rolled_back(&base, &ours))
+			lists.agreed = &none;
+		e = list_merge(&lists, &merged, ignored);
 		if (!e && !identity_bundle_same_file(sides->base, sides->ours, LIST_FILE))
 			e = list_print(&merged, &choice->list);
 	}
@@ -119,7 +161,8 @@ static bool keeps_ours(const struct bundle_sides *sides, const struct bundle_cho
 {
 	if (!strcmp(name, CA_FILE) || !strcmp(name, NEXT_FILE) || !strcmp(name, OWN_FILE))
 		return choice->keeps_ca;
-	if (!strcmp(name, IDENTITY_FILE) || !strcmp(name, HUB_SEEN_FILE))
+	if (!strcmp(name, IDENTITY_FILE) || !strcmp(name, HUB_SEEN_FILE) ||
+	    !strcmp(name, MARKER_REPLACING))
 		return choice->keeps_certificate;
 	return choice->is_related && !strncmp(name, "paused", strlen("paused")) &&
 	       identity_bundle_same_file(sides->base, sides->leaders, name);
@@ -143,7 +186,7 @@ static bool put_files(const struct bundle_sides *sides, const struct bundle_choi
 }
 
 enum err bundle_merge(const struct bundle_sides *sides, struct buffer *merged,
-		      struct bytes *ret_discarded_ca)
+		      struct bundle_conflicts *ret_conflicts)
 {
 	struct bundle_choice choice = {.list = BUFFER_INIT(ENROL_FILE_BYTES_MAX)};
 	enum err e = choose_hub_files(sides, &choice);
@@ -152,7 +195,8 @@ enum err bundle_merge(const struct bundle_sides *sides, struct buffer *merged,
 	if (!e &&
 	    !(put_files(sides, &choice, false, merged) && put_files(sides, &choice, true, merged)))
 		e = ERR_NOMEM;
-	*ret_discarded_ca = discarded_ca(sides->base, buffer_bytes(merged),
+	ret_conflicts->has_sites = choice.has_conflicts;
+	ret_conflicts->ca = discarded_ca(sides->base, buffer_bytes(merged),
 					 choice.keeps_ca ? sides->leaders : sides->ours);
 	buffer_fini(&choice.list);
 	return e;

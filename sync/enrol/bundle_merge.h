@@ -19,9 +19,13 @@ struct bundle_sides {
 	struct bytes base, ours, leaders;
 };
 
-/* ret_discarded_ca: if each member has begun a rotation of its own, the new CA that has lost.  It
- * points into one of the bundles, and is empty otherwise. */
+/* What an operator must check, because both members have changed it. */
+struct bundle_conflicts {
+	struct bytes ca; /* the new CA that has lost, inside one of the bundles; or empty */
+	bool has_sites;
+};
+
 enum err bundle_merge(const struct bundle_sides *sides, struct buffer *merged,
-		      struct bytes *ret_discarded_ca);
+		      struct bundle_conflicts *ret_conflicts);
 
 #endif

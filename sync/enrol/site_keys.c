@@ -159,7 +159,8 @@ void site_keys_note_peer(const char *data_dir, bool is_old)
 {
 	char sync_dir[PATH_BYTES], problem[ENROL_PROBLEM_BYTES];
 
-	if (!file_exists(folder_of(data_dir, sync_dir), SITE_KEYS_FILE) ||
+	folder_of(data_dir, sync_dir);
+	if (!(file_exists(sync_dir, SITE_KEYS_FILE) || enrol_hub_exists(data_dir)) ||
 	    is_old == site_keys_has_old_peer(data_dir))
 		return;
 	if (is_old ? file_replace(sync_dir, OLD_PEER_FILE, BYTES_LITERAL("\n"), problem)

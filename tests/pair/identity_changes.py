@@ -87,6 +87,27 @@ def follower_is_damaged(site):
     both_list(site, "kept")
 
 
+def leader_gets_an_old_list(site):
+    a, b = hub_pair(site)
+    old = read(a, "sites.txt")
+    Member(site, "shop").must("join", a.ask("site", "add", "shop")["token"])
+    a.must("site", "set", "kept", "--namespaces", "new")
+    newer = read(a, "sites.txt")
+    a.kill()
+    b.becomes("leads alone")
+    (a.directory / "sync/sites.txt").write_text(old)
+    a.start()
+    both_have(site, "sites.txt", newer)
+
+
+def both_changed_a_site(site):
+    a, b = hub_pair(site)
+    promote_outdated(a, b, lambda: a.must("site", "set", "kept", "--namespaces", "one"))
+    b.must("site", "set", "kept", "--namespaces", "other")
+    a.start()
+    soon("the conflict is reported", lambda: "the same site" in read(a, "../kedge.loss") + read(b, "../kedge.loss"))
+
+
 def both_led(site, rotations):
     def change():
         a.must("site", "add", "by-a")
@@ -125,5 +146,6 @@ def site_renewed_alone(site):
 
 
 SHORT = ["failover", "follower_cannot_store:leads", "follower_is_damaged"]
-LONG = ["both_led:one", "both_led:two", "site_renewed_alone", "follower_cannot_store:follows"]
+LONG = ["both_led:one", "both_led:two", "site_renewed_alone", "follower_cannot_store:follows",
+        "leader_gets_an_old_list", "both_changed_a_site"]
 sys.exit(run_all(globals(), LONG + SHORT if "--long" in sys.argv else sys.argv[2:] or SHORT))

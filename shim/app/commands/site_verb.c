@@ -100,7 +100,7 @@ static int run(const struct invocation *call, site_fn *fn, const char *operation
 		e = fn(&task);
 	enrol_hub_close(task.hub);
 	enrol_batch_fini(&task.batch);
-	/* A new site needs no wait: its join is confirmed by the etcd. */
+	/* A new site needs no wait: a hub that lacks the token only refuses the join. */
 	if (!e && is_audited && strcmp(call->command, "site add") != 0)
 		await_copies(call->location.data_dir);
 	entry.result = e ? task.problem : NULL;

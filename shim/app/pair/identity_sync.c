@@ -250,8 +250,7 @@ static void receive(struct identity_sync *sync, uint64_t session, struct bytes b
 	if (bytes.size == 1 && bytes.data[0] == MESSAGE_READS_KEYS) {
 		sync->reads_keys_session = session;
 		sync->peer_leads = false;
-	} else if (sync->reads_keys_session != session) {
-		/* Releases before 0.6.0 confirm nothing, so a base would become outdated. */
+	} else if (sync->reads_keys_session != session) { /* a release before 0.6.0 */
 		sync->peer_leads = false;
 		save_base(sync, bytes_of(NULL, 0));
 	}

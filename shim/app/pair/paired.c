@@ -17,6 +17,7 @@
 #include "shim/pair/forward/pair_member.h"
 #include "shim/pair/pair.h"
 #include "shim/pair/repair/offline.h"
+#include "sync/enrol/bundle_base.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -313,8 +314,12 @@ bool paired_open(struct program *program)
 	};
 	enum err e = hub_witness_new(program);
 
-	if (!e && !pair_is_configured(program->config.data_dir))
+	if (!e && !pair_is_configured(program->config.data_dir)) {
+		/* A server that has left its pair must not keep copies of private keys. */
+		(void)bundle_base_save(program->config.data_dir, bytes_of(NULL, 0),
+				       (char[ENROL_PROBLEM_BYTES]){""});
 		return true;
+	}
 	pair_settings_virtual_ip(&program->config, hooks.virtual_ip);
 	if (!e)
 		e = pair_member_new(&program->member);
