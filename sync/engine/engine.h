@@ -172,8 +172,8 @@ bool engine_is_ready(const struct engine *engine);
 /* A fault, or a disk without room for a new incarnation: nothing goes on.  The host ends the
  * process; the next start goes on from what the disk has. */
 bool engine_is_dead(const struct engine *engine);
-/* What the fault said; valid while the engine is there. */
-const char *engine_why_dead(const struct engine *engine);
+enum err engine_failure(const struct engine *engine);
+const char *engine_why_dead(const struct engine *engine); /* valid as long as the engine */
 /* Ends all links and work, and takes the stamper out of a hook that it shares, in an op of its own;
  * engine_done() and engine_tick() go on being called until engine_is_stopped(). */
 void engine_stop(struct engine *engine);

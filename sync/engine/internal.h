@@ -91,6 +91,7 @@ struct engine {
 	struct cover cover;
 	struct recovery_record recovery;
 	int64_t wait_began_ms;
+	enum err failure;	       /* that has ended the engine */
 	char why_dead[WHY_DEAD_BYTES]; /* of the op under way it is the writer's */
 	struct healing heal;
 	struct asking *asking;	/* one comparison at a time */

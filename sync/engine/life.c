@@ -23,6 +23,7 @@ void engine_die(struct engine *engine, enum err e)
 	if (engine_is_over(engine))
 		return;
 	engine_enter(engine, PHASE_DEAD);
+	engine->failure = e;
 	if (!engine->why_dead[0] && err_is_fault(e))
 		engine_note_fault(engine);
 	if (!engine->why_dead[0])
@@ -42,6 +43,11 @@ bool engine_is_dead(const struct engine *engine)
 bool engine_is_stopped(const struct engine *engine)
 {
 	return engine->phase == PHASE_STOPPED;
+}
+
+enum err engine_failure(const struct engine *engine)
+{
+	return engine->failure;
 }
 
 const char *engine_why_dead(const struct engine *engine)

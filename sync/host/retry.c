@@ -13,6 +13,7 @@
 
 #define PAUSE_MIN_MS 10000
 #define PAUSE_MAX_MS 600000
+#define NEW_TERM_PAUSE_MS 500
 
 /* Of a new failure it begins small, of the same one again it doubles. */
 static int64_t next_pause(int64_t pause_ms)
@@ -139,7 +140,12 @@ static void look_at(struct daemon_site *site)
 		return;
 	}
 	if (!site->retry_ms) {
-		site->pause_ms = next_pause(site->pause_ms);
+		/* A pair refuses the writes that are under way when its leader begins a new term,
+		 * for example because the other member restarts.  The next attempt succeeds. */
+		if (!site->pause_ms && engine_failure(site->site->engine) == ERR_NOT_LEADER)
+			site->pause_ms = NEW_TERM_PAUSE_MS;
+		else
+			site->pause_ms = next_pause(site->pause_ms);
 		site->retry_ms = daemon_now_ms() + site->pause_ms;
 		sync_site_close_links(site->site, "the sync engine failed and will be restarted");
 	} else if (daemon_now_ms() >= site->retry_ms) {

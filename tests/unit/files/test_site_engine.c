@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_site_engine.c - a site's engine, with its real host, writes nothing while writes are blocked
- * or after a failed read.  The test runs the loop itself. */
+ * or after a failed read, and is restarted after a pause.  The test runs the loop itself. */
 #include "sync/engine/decision/hub_decision.h"
-#include "sync/host/site.h"
+#include "sync/engine/life.h"
+#include "sync/host/internal.h"
 #include "tests/lib/store_rig.h"
 #include "tests/unit/files/failing.h"
 
@@ -101,6 +102,36 @@ static void test_only_a_malformed_decision_counts_as_missing(void **state)
 	assert_true(decided == 2 && sync_site_failure(site));
 }
 
+/* Returns the pause after a failure of the engine. */
+static int64_t next_pause_ms(int64_t previous_ms)
+{
+	static struct sync_daemon daemon;
+	struct daemon_site entry = {.site = site, .pause_ms = previous_ms};
+
+	list_init(&daemon.sites);
+	list_init(&daemon.left);
+	list_init(&daemon.missing);
+	list_append(&daemon.sites, &entry.node);
+	retry_tick(&daemon);
+	list_remove(&entry.node);
+	return entry.pause_ms;
+}
+
+static void test_an_engine_restarts_quickly_after_a_new_term(void **state)
+{
+	(void)state;
+	engine_die(site->engine, ERR_NOT_LEADER);
+	assert_in_range(next_pause_ms(0), 1, 1000);
+	assert_int_equal(next_pause_ms(1000), 2000);
+}
+
+static void test_an_engine_pauses_after_a_full_disk(void **state)
+{
+	(void)state;
+	engine_die(site->engine, ERR_NO_SPACE);
+	assert_int_equal(next_pause_ms(0), 10000);
+}
+
 #define site_test(test) cmocka_unit_test_setup_teardown(test, site_setup, site_teardown)
 
 int main(void)
@@ -108,6 +139,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		site_test(test_blocked_watermarks_block_the_records_too),
 		site_test(test_only_a_malformed_decision_counts_as_missing),
+		site_test(test_an_engine_restarts_quickly_after_a_new_term),
+		site_test(test_an_engine_pauses_after_a_full_disk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
