@@ -11,6 +11,7 @@
 #include "sync/hub/cards.h"
 #include "sync/hub/etcd/hub_etcd.h"
 #include "sync/hub/fleet.h"
+#include "sync/hub/recovery.h"
 #include "sync/hub/site_records.h"
 #include "sync/hub/witness_requests.h"
 
@@ -23,6 +24,7 @@ struct sync_hub {
 	bool list_changed; /* the list of sites has changed since the last sites_tick() */
 	struct cards cards;
 	struct advertise advertise;
+	struct revocations_retry revocations_retry;
 	struct site_records *records; /* NULL before sites_open() */
 	json_t *report_rates;	      /* private to site_reports.c */
 	sync_witness_fn *witness;     /* NULL: this hub is not a witness */

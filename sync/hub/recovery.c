@@ -7,18 +7,45 @@
 #include "sync/hub/hub.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
+
+#define RETRY_MIN_MS 1000
+#define RETRY_MAX_MS 600000 /* Each failure is logged. */
 
 /* --- revocations ------------------------------------------------------------------------------ */
 
-void recovery_write_revocations(struct sync_daemon *daemon, struct buffer *revocations)
+void recovery_write_revocations(struct sync_hub *hub, struct buffer *revocations)
 {
 	char problem[ENROL_PROBLEM_BYTES];
 
 	revocations->bytes_max = REVOCATIONS_BYTES_MAX;
-	if (daemon->hub)
-		enrol_hub_revocations(daemon->hub, revocations);
-	else if (revocations_load(daemon->data_dir, revocations, problem))
-		revocations->size = 0; /* the hub's next hello replaces the file */
+	if (hub->daemon->hub) {
+		enrol_hub_revocations(hub->daemon->hub, revocations);
+	} else if (revocations_load(hub->daemon->data_dir, revocations, problem)) {
+		if (!hub->revocations_retry.is_unsent)
+			log_warn("sync: cannot read the hub's list of removed sites; will retry",
+				 LOG_STRING("error", problem));
+		hub->revocations_retry.is_unsent = true;
+		revocations->size = 0;
+	}
+}
+
+static void store_revocations(struct sync_hub *hub, struct bytes sealed)
+{
+	struct revocations_retry *retry = &hub->revocations_retry;
+	char problem[ENROL_PROBLEM_BYTES];
+
+	if (!sealed.size || sealed.size > sizeof(retry->unstored))
+		return;
+	if (!revocations_store(hub->daemon->data_dir, sealed, problem)) {
+		retry->unstored_size = 0;
+		return;
+	}
+	if (!retry->unstored_size)
+		log_warn("sync: cannot store the hub's list of removed sites; will retry",
+			 LOG_STRING("error", problem));
+	memmove(retry->unstored, sealed.data, sealed.size);
+	retry->unstored_size = sealed.size;
 }
 
 static void take_revocations(struct sync_hub *hub, const struct link_peer *peer,
@@ -58,12 +85,8 @@ static bool confirm_admission(struct sync_hub *hub, struct link *link)
 bool recovery_handle_revocations(struct sync_hub *hub, struct sync_conn *conn,
 				 struct bytes revocations)
 {
-	char problem[ENROL_PROBLEM_BYTES];
-
 	if (!hub->daemon->hub) {
-		if (revocations_store(hub->daemon->data_dir, revocations, problem))
-			log_warn("sync: cannot store the hub's list of removed sites",
-				 LOG_STRING("error", problem));
+		store_revocations(hub, revocations);
 		return true;
 	}
 	if (!conn)
@@ -72,12 +95,38 @@ bool recovery_handle_revocations(struct sync_hub *hub, struct sync_conn *conn,
 	return confirm_admission(hub, conn->link);
 }
 
-void recovery_tick(struct sync_hub *hub)
+static void repeat_hellos(struct sync_hub *hub)
 {
-	if (!enrol_hub_has_new_revocations(hub->daemon->hub))
-		return;
 	list_for_each (node, &hub->daemon->sites)
 		engine_repeat_hello(container_of(node, struct daemon_site, node)->site->engine);
+}
+
+void recovery_tick(struct sync_hub *hub)
+{
+	if (enrol_hub_has_new_revocations(hub->daemon->hub))
+		repeat_hellos(hub);
+}
+
+void recovery_site_tick(struct sync_hub *hub)
+{
+	struct revocations_retry *retry = &hub->revocations_retry;
+	struct buffer stored = BUFFER_INIT(REVOCATIONS_BYTES_MAX);
+	char ignored[ENROL_PROBLEM_BYTES];
+
+	if (!retry->is_unsent && !retry->unstored_size) {
+		retry->from_ms = retry->pause_ms = 0;
+		return;
+	}
+	if (daemon_now_ms() < retry->from_ms)
+		return;
+	retry->pause_ms = MIN(2 * retry->pause_ms + RETRY_MIN_MS, RETRY_MAX_MS);
+	retry->from_ms = daemon_now_ms() + retry->pause_ms;
+	store_revocations(hub, bytes_of(retry->unstored, retry->unstored_size));
+	if (retry->is_unsent && !revocations_load(hub->daemon->data_dir, &stored, ignored)) {
+		retry->is_unsent = false;
+		repeat_hellos(hub);
+	}
+	buffer_fini(&stored);
 }
 
 /* --- sites that joined after the snapshot ----------------------------------------------------- */

@@ -12,13 +12,24 @@
 struct sync_conn;
 struct sync_hub;
 
+/* What a site must repeat after an error of its disk.  A connection can last for months, so the
+ * site does not wait for the next one. */
+struct revocations_retry {
+	int64_t from_ms, pause_ms;
+	bool is_unsent;
+	size_t unstored_size;
+	uint8_t unstored[REVOCATIONS_BYTES_MAX];
+};
+
 /* Appends the revocations that an engine sends to its peer, at a hub or at a site. */
-void recovery_write_revocations(struct sync_daemon *daemon, struct buffer *revocations);
+void recovery_write_revocations(struct sync_hub *hub, struct buffer *revocations);
 /* Handles the revocations that a peer has sent.  Returns false if the peer must not sync now. */
 bool recovery_handle_revocations(struct sync_hub *hub, struct sync_conn *conn,
 				 struct bytes revocations);
 /* At a hub: sends new revocations to all connected sites. */
 void recovery_tick(struct sync_hub *hub);
+/* At a site: repeats a failed read or write of the revocations. */
+void recovery_site_tick(struct sync_hub *hub);
 /* At a hub whose etcd was restored: puts a site back on the list. */
 void recovery_rejoin(struct sync_hub *hub, const struct enrol_certified *certified);
 

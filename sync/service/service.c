@@ -59,7 +59,7 @@ static void send_revocations(void *context, struct buffer *revocations)
 {
 	const struct sync_site *site = context;
 
-	recovery_write_revocations(site->config.context, revocations);
+	recovery_write_revocations(sync_daemon_hub(site->config.context), revocations);
 }
 
 static bool on_revocations(void *context, struct engine_peer *peer, struct bytes revocations)
@@ -172,6 +172,7 @@ static void on_timer(struct loop_timer *timer)
 		cards_tick(&service->hub);
 	} else {
 		edge_tick(daemon);
+		recovery_site_tick(&service->hub);
 	}
 	turn_tick(daemon);
 	events_tick(daemon);
