@@ -109,6 +109,7 @@ static void renewed(struct loop_job *job)
 
 	if (!e)
 		e = enrol_self_take(daemon->self, buffer_bytes(&call->answer), call->problem);
+	daemon->renewal.is_unstored = !call->e && e == ERR_STORAGE;
 	if (renewal_end(&daemon->renewal, daemon_now_ms(), e, call->problem) && e)
 		log_warn("sync: cannot renew the site's certificate; will retry",
 			 LOG_STRING("why", call->problem));
@@ -170,7 +171,7 @@ void edge_tick(struct sync_daemon *daemon)
 	struct renewal_seen seen = {
 		.now_ms = daemon_now_ms(),
 		.wall_ms = daemon_wall_ms(),
-		.is_due = is_due(daemon) || turn_is_due(daemon),
+		.is_due = is_due(daemon) || turn_is_due(daemon) || daemon->renewal.is_unstored,
 		.is_linked = links_count(daemon->links) > 0,
 		.is_refused = links_are_refused(daemon->links),
 		.words = daemon->hub_state,

@@ -31,6 +31,7 @@ struct renewal {
 	int64_t pause_ms;		   /* after the last failure; 0: it went well */
 	bool was_refused;		   /* by the hub, in words of its own */
 	bool was_revoked;		   /* ... and the site needs a new token */
+	bool is_unstored;		   /* the hub has renewed it, but the disk has failed */
 	char problem[ENROL_PROBLEM_BYTES]; /* of the last try; "": none */
 	char words[LINK_PROBLEM_BYTES];	   /* of the link, as seen last */
 	bool has_new_words;		   /* since the last try */
