@@ -57,7 +57,6 @@ const char *shared_list_wait(const char *data_dir, bool is_paired)
 	if (is_paired && !site_keys_has_old_peer(data_dir) &&
 	    !wait_until(bundle_base_is_current, data_dir))
 		return "the change is saved at this member but has not reached the other one, "
-		       "which would lack it after a failover. Check `kedge pair status` and the "
-		       "other member's log";
+		       "which would lack it after a failover. Check `kedge status` at both members";
 	return NULL;
 }

@@ -6,6 +6,8 @@
 #include "sync/enrol/site_keys.h"
 
 #include <openssl/sha.h>
+#include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /* The first byte of a message. */
@@ -24,6 +26,8 @@
 /* An identity that arrives earlier than this came with the connection, so the peer uses it. */
 #define CONNECTED_S 2
 
+enum disk_step { STEP_READ, STEP_STORE, STEP_SAVE_BASE, STEP_COUNT };
+
 struct identity_sync {
 	const char *data_dir;
 	struct transport *transport;
@@ -38,7 +42,24 @@ struct identity_sync {
 	bool awaits_operator;
 	bool has_served;    /* this process may have clients */
 	uint64_t settled_s; /* time in sync since the latest change of the role or the identity */
+	pthread_mutex_t errors_lock;
+	char errors[STEP_COUNT][ENROL_PROBLEM_BYTES]; /* of the latest attempt; "": none */
 };
+
+/* Records the result of an access to the disk, and returns whether it has succeeded. */
+static bool note_result(struct identity_sync *sync, enum disk_step step, enum err e,
+			const char *problem)
+{
+	if (e && strcmp(sync->errors[step], problem) != 0)
+		log_error("pair: cannot read or store the sync identity; will retry",
+			  LOG_STRING("error", problem));
+	if (e && step != STEP_READ) /* Each tick reads the files anyway. */
+		sync->retry_s = RETRY_S;
+	pthread_mutex_lock(&sync->errors_lock);
+	snprintf(sync->errors[step], ENROL_PROBLEM_BYTES, "%s", e ? problem : "");
+	pthread_mutex_unlock(&sync->errors_lock);
+	return !e;
+}
 
 static bool leads(enum pair_role role)
 {
@@ -79,15 +100,14 @@ static enum err send_message(struct identity_sync *sync, uint8_t kind, struct by
 
 /* --- sending ---------------------------------------------------------------------------------- */
 
-static bool gather(const struct identity_sync *sync, struct buffer *bundle)
+static bool gather(struct identity_sync *sync, struct buffer *bundle)
 {
 	char problem[ENROL_PROBLEM_BYTES] = "";
 
 	*bundle = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
-	if (!identity_bundle_gather(sync->data_dir, bundle, problem))
+	if (note_result(sync, STEP_READ, identity_bundle_gather(sync->data_dir, bundle, problem),
+			problem))
 		return true;
-	log_error("pair: cannot read the sync identity to send it to the other member",
-		  LOG_STRING("error", problem));
 	identity_bundle_fini(bundle);
 	return false;
 }
@@ -130,18 +150,12 @@ static void send_identity(struct identity_sync *sync)
 
 /* --- receiving -------------------------------------------------------------------------------- */
 
-static void note_failure(struct identity_sync *sync, const char *problem)
-{
-	log_error("pair: cannot store the sync identity; will retry", LOG_STRING("error", problem));
-	sync->retry_s = RETRY_S;
-}
-
 static void save_base(struct identity_sync *sync, struct bytes bundle)
 {
 	char problem[ENROL_PROBLEM_BYTES] = "";
 
-	if (bundle_base_save(sync->data_dir, bundle, problem))
-		note_failure(sync, problem);
+	note_result(sync, STEP_SAVE_BASE, bundle_base_save(sync->data_dir, bundle, problem),
+		    problem);
 }
 
 static bool store(struct identity_sync *sync, struct bytes bundle, const struct bytes *expected)
@@ -152,8 +166,7 @@ static bool store(struct identity_sync *sync, struct bytes bundle, const struct 
 
 	if (e == ERR_AGAIN) /* The next tick sends the newer files, and the peer merges again. */
 		return false;
-	if (e)
-		note_failure(sync, problem);
+	note_result(sync, STEP_STORE, e, problem);
 	/* A member reads these two files when it begins to lead, and then keeps them in memory. */
 	if (expected)
 		is_another |= !identity_bundle_same_file(*expected, bundle, "ca.pem") ||
@@ -170,12 +183,10 @@ static bool store_merged(struct identity_sync *sync, struct bytes ours, struct b
 {
 	struct buffer merged = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
 	char problem[ENROL_PROBLEM_BYTES] = "";
-	bool is_stored = false;
+	enum err e = bundle_base_merge(sync->data_dir, ours, leaders, &merged, problem);
+	bool is_stored = e ? note_result(sync, STEP_STORE, e, problem)
+			   : store(sync, buffer_bytes(&merged), NULL);
 
-	if (bundle_base_merge(sync->data_dir, ours, leaders, &merged, problem))
-		note_failure(sync, problem);
-	else
-		is_stored = store(sync, buffer_bytes(&merged), NULL);
 	identity_bundle_fini(&merged);
 	return is_stored;
 }
@@ -239,8 +250,10 @@ static void receive_confirmation(struct identity_sync *sync, struct bytes answer
 	    memcmp(hash, answer.data, sizeof(hash)) != 0)
 		return;
 	save_base(sync, sent);
-	if (answer.size > sizeof(hash) &&
-	    store(sync, bytes_of(answer.data + sizeof(hash), answer.size - sizeof(hash)), &sent))
+	if (answer.size == sizeof(hash))
+		note_result(sync, STEP_STORE, ERR_OK, "");
+	else if (store(sync, bytes_of(answer.data + sizeof(hash), answer.size - sizeof(hash)),
+		       &sent))
 		log_info("pair: took over the changes to the sync identity that only the other "
 			 "member had");
 }
@@ -253,6 +266,8 @@ static void receive(struct identity_sync *sync, uint64_t session, struct bytes b
 	} else if (sync->reads_keys_session != session) { /* a release before 0.6.0 */
 		sync->peer_leads = false;
 		save_base(sync, bytes_of(NULL, 0));
+		if (leads(sync->role)) /* That follower takes this member's files as they are. */
+			note_result(sync, STEP_STORE, ERR_OK, "");
 	}
 	if (bytes.size == 1 && bytes.data[0] == MESSAGE_LEADS) {
 		sync->peer_leads = true;
@@ -341,6 +356,22 @@ bool identity_sync_tick(struct identity_sync *sync)
 	return sync->must_restart && sync->settled_s > wait_s;
 }
 
+void identity_sync_add_problem(struct identity_sync *sync, struct problems *problems)
+{
+	static const char remedy[] = "Fix that error before a switchover. kedge tries again while "
+				     "the members are connected.";
+	size_t step = 0;
+
+	pthread_mutex_lock(&sync->errors_lock);
+	while (step < STEP_COUNT && !sync->errors[step][0])
+		step++;
+	if (step < STEP_COUNT)
+		problems_report(problems, problem_of(PROBLEM_STATE_FILE_INVALID, remedy),
+				"The members may have different sync certificates or sites: %s.",
+				sync->errors[step]);
+	pthread_mutex_unlock(&sync->errors_lock);
+}
+
 enum err identity_sync_new(const char *data_dir, struct identity_sync **ret_sync)
 {
 	struct identity_sync *sync = calloc(1, sizeof(*sync));
@@ -348,6 +379,7 @@ enum err identity_sync_new(const char *data_dir, struct identity_sync **ret_sync
 	if (!sync)
 		return fault(ERR_NOMEM, "the pair's sync identity");
 	sync->data_dir = data_dir;
+	pthread_mutex_init(&sync->errors_lock, NULL);
 	*ret_sync = sync;
 	return ERR_OK;
 }
@@ -362,5 +394,6 @@ void identity_sync_free(struct identity_sync *sync)
 	if (!sync)
 		return;
 	identity_bundle_fini(&sync->agreed);
+	pthread_mutex_destroy(&sync->errors_lock);
 	free(sync);
 }

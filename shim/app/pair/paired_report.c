@@ -2,6 +2,7 @@
 #include "shim/app/pair/paired_report.h"
 
 #include "shim/app/pair/hub_promotion.h"
+#include "shim/app/pair/identity_sync.h"
 #include "shim/app/pair/paired.h"
 #include "shim/app/pair/paired_conditions.h"
 #include "shim/base/clock.h"
@@ -158,6 +159,7 @@ void paired_report_problems(const struct program *program, struct problems *prob
 
 	pair_get_status(program->pair, &status);
 	collect(program, &status, &report);
+	identity_sync_add_problem(program->identity, problems);
 }
 
 /* Text shows each condition as `kedge status` shows a problem, and omits empty lists. */
