@@ -8,7 +8,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import require, soon  # noqa: E402
-from machines import PREFIX, TWIN, Member, run_all, start_hub  # noqa: E402
+from machines import PREFIX, TWIN, Member, alerts, run_all, start_hub  # noqa: E402
 
 
 def read(member, name):
@@ -71,10 +71,38 @@ def follower_cannot_store(site, then):
     require("the command warns", "has not reached" in a.command("site", "rotate-ca", "--begin").stderr)
     new_ca = read(a, "ca.next.pem")
     require("only the leader has the new CA", new_ca and not read(b, "ca.next.pem"))
+    require("the follower reports it", "KedgeStateFileInvalid" in alerts(b))
     if then == "leads":
         site.lead(b)
     obstacle.rmdir()
     both_have(site, "ca.next.pem", new_ca)
+    soon("the report ends", lambda: "KedgeStateFileInvalid" not in alerts(b))
+
+
+def commands_wait(site):
+    a, b = hub_pair(site)
+    token = a.ask("site", "add", "shop")["token"]
+    require("the follower has a reported token", "shop" in names(b))
+    shop = Member(site, "shop")
+    shop.must("join", token)
+    shop.start()
+    shop.put(PREFIX + "new")
+    soon("the site syncs", lambda: TWIN + PREFIX + "new" in a.keys())
+    for command in "pause", "resume":
+        a.must(command, "--site", "shop")
+        require(f"the follower knows of the {command}",
+                (b.directory / "sync/paused.shop").exists() == (command == "pause"))
+
+
+def leader_leaves(site):
+    a, _ = hub_pair(site)
+    base = a.directory / "sync/pair-base"
+    site.stop()
+    require("the leader has a copy of its keys", base.exists())
+    a.must("pair", "leave")
+    a.start()
+    a.put("new")
+    require("a single server has none", not base.exists())
 
 
 def follower_is_damaged(site):
@@ -138,14 +166,16 @@ def site_renewed_alone(site):
     hub.stop()
     hub.command("site", "rotate-ca", "--end")  # It fails if the rotation has just ended by itself.
     renewed = read(b, "site.pem")
+    (a.directory / "sync/box._replacing").write_text("belongs to the older certificate")
     a.start()
     both_have(site, "site.pem", renewed)
+    both_have(site, "box._replacing", "")
     hub.start()
     a.put(PREFIX + "new")
     soon("the site syncs", lambda: TWIN + PREFIX + "new" in hub.keys())
 
 
-SHORT = ["failover", "follower_cannot_store:leads", "follower_is_damaged"]
+SHORT = ["failover", "follower_cannot_store:leads", "follower_is_damaged", "commands_wait"]
 LONG = ["both_led:one", "both_led:two", "site_renewed_alone", "follower_cannot_store:follows",
-        "leader_gets_an_old_list", "both_changed_a_site"]
+        "leader_gets_an_old_list", "both_changed_a_site", "leader_leaves"]
 sys.exit(run_all(globals(), LONG + SHORT if "--long" in sys.argv else sys.argv[2:] or SHORT))

@@ -16,6 +16,9 @@ int ask_server(const struct invocation *call);
 /* The same, but the command fails after it has printed an incomplete answer. */
 int query_server(const struct invocation *call);
 int status_run(const struct invocation *call);
+/* Waits until the other member or the etcd has a change to the sync files, or prints a warning. */
+void verb_await_copies(const char *data_dir);
+int pause_or_resume_run(const struct invocation *call);
 int site_doctor_run(const struct invocation *call);
 int trace_run(const struct invocation *call);
 int pending_decide_run(const struct invocation *call);

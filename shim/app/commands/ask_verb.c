@@ -11,8 +11,11 @@
 #include "shim/base/plain.h"
 #include "shim/base/version.h"
 #include "shim/output/yaml_print.h"
+#include "shim/pair/pair.h"
+#include "sync/enrol/shared_list.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #define OLD_SERVER_REMEDY "Restart the server, so that it runs the installed version"
 #define WORD_BYTES 64
@@ -268,6 +271,25 @@ int pending_decide_run(const struct invocation *call)
 }
 
 /* --- the pair --------------------------------------------------------------------------------- */
+
+void verb_await_copies(const char *data_dir)
+{
+	const char *warning = shared_list_wait(data_dir, pair_is_configured(data_dir));
+
+	if (warning)
+		plain_line(stderr, "kedge: warning: %s", warning);
+}
+
+/* A user who may only use the control socket cannot see the confirmation. */
+int pause_or_resume_run(const struct invocation *call)
+{
+	const char *data_dir = call->location.data_dir;
+	int status = ask_server(call);
+
+	if (!status && !access(data_dir, R_OK) && pair_is_configured(data_dir))
+		verb_await_copies(data_dir);
+	return status;
+}
 
 /* The server knows the command with this flag as a request of its own. */
 static int ask_as(const struct invocation *call, const char *flag, const char *request)

@@ -71,14 +71,6 @@ static enum err open_hub(struct site_task *task)
 	return ERR_MALFORMED;
 }
 
-static void await_copies(const char *data_dir)
-{
-	const char *warning = shared_list_wait(data_dir, pair_is_configured(data_dir));
-
-	if (warning)
-		plain_line(stderr, "kedge: warning: %s", warning);
-}
-
 static int run(const struct invocation *call, site_fn *fn, const char *operation, bool is_audited)
 {
 	const char *from = invocation_text(call, "--from");
@@ -100,9 +92,10 @@ static int run(const struct invocation *call, site_fn *fn, const char *operation
 		e = fn(&task);
 	enrol_hub_close(task.hub);
 	enrol_batch_fini(&task.batch);
-	/* A new site needs no wait: a hub that lacks the token only refuses the join. */
-	if (!e && is_audited && strcmp(call->command, "site add") != 0)
-		await_copies(call->location.data_dir);
+	/* A hub on etcd that lacks a new token only refuses the join until it has the token. */
+	if (!e && is_audited &&
+	    (strcmp(call->command, "site add") != 0 || pair_is_configured(call->location.data_dir)))
+		verb_await_copies(call->location.data_dir);
 	entry.result = e ? task.problem : NULL;
 	if (is_audited)
 		audit_leave(call->location.data_dir, &entry);

@@ -234,7 +234,7 @@ const struct command site_commands[] = {
 			    "kedge pause --site berlin",
 		.flags = FLAGS(SITE),
 		.traits = ASKS_SERVER | REPORTS,
-		.run = ask_server,
+		.run = pause_or_resume_run,
 	},
 	{
 		.name = "resume",
@@ -245,7 +245,7 @@ const struct command site_commands[] = {
 						" pause until `kedge pending approve`."),
 			       SITE),
 		.traits = ASKS_SERVER | REPORTS,
-		.run = ask_server,
+		.run = pause_or_resume_run,
 	},
 	{
 		.name = "position",
