@@ -145,17 +145,25 @@ bool identity_bundle_same_file(struct bytes a, struct bytes b, const char *name)
 	       bytes_equal(one, other);
 }
 
-static enum err replace(const char *folder, const char *name, struct bytes contents,
-			char problem[ENROL_PROBLEM_BYTES])
+static enum err compare(const char *folder, const char *name, struct bytes contents,
+			bool *ret_is_same, char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer before = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
 	bool found = false;
 	enum err e = file_read(folder, name, &before, &found, problem);
 
-	if (!e && (!found || !bytes_equal(buffer_bytes(&before), contents)))
-		e = file_replace(folder, name, contents, problem);
+	*ret_is_same = !e && found && bytes_equal(buffer_bytes(&before), contents);
 	secret_fini(&before);
 	return e;
+}
+
+static enum err replace(const char *folder, const char *name, struct bytes contents,
+			char problem[ENROL_PROBLEM_BYTES])
+{
+	bool is_same;
+	enum err e = compare(folder, name, contents, &is_same, problem);
+
+	return e || is_same ? e : file_replace(folder, name, contents, problem);
 }
 
 static enum err remove_others(const char *folder, struct bytes bundle,
@@ -201,6 +209,20 @@ static enum err check_unchanged(const char *data_dir, struct bytes expected,
 	return e;
 }
 
+/* After any step, the stored successor belongs to the stored CA, or is the same as that CA. */
+static enum err replace_ca(const char *folder, struct bytes ca, char problem[ENROL_PROBLEM_BYTES])
+{
+	bool is_current = false, is_next = false;
+	enum err e = compare(folder, "ca.pem", ca, &is_current, problem);
+
+	if (e || is_current)
+		return e;
+	e = compare(folder, "ca.next.pem", ca, &is_next, problem);
+	if (!e && !is_next)
+		e = file_remove(folder, "ca.next.pem", problem);
+	return e ? e : file_replace(folder, "ca.pem", ca, problem);
+}
+
 static enum err take(const char *data_dir, struct bytes bundle, const struct bytes *expected,
 		     char problem[ENROL_PROBLEM_BYTES])
 {
@@ -216,6 +238,8 @@ static enum err take(const char *data_dir, struct bytes bundle, const struct byt
 		return e;
 	if (expected)
 		e = check_unchanged(data_dir, *expected, problem);
+	if (!e && identity_bundle_find(bundle, "ca.pem", &contents))
+		e = replace_ca(folder, contents, problem);
 	while (!e && wire_left(&wire) && identity_bundle_next(&wire, name, &contents))
 		e = replace(folder, name, contents, problem);
 	if (!e)

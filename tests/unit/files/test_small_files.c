@@ -70,6 +70,43 @@ static void test_an_identity_is_installed_completely_or_reports_an_error(void **
 	}
 }
 
+static void test_a_new_ca_never_has_the_successor_of_the_old_one(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_ANY); failing_next();) {
+		write_identity("old");
+		text_write("sync/ca.next.pem", "other");
+		(void)FAILING(take(BUNDLE));
+		assert_true(text_is("sync/ca.pem", "old") || text_is("sync/ca.next.pem", NULL));
+	}
+}
+
+static void test_a_successor_stays_until_it_is_the_ca(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_ANY); failing_next();) {
+		write_identity("old");
+		text_write("sync/ca.next.pem", "new");
+		(void)FAILING(take(BYTES_LITERAL("\013ca.next.pem\005newer\006ca.pem\003new")));
+		assert_true(text_is("sync/ca.pem", "new") || text_is("sync/ca.next.pem", "new"));
+	}
+}
+
+static void test_a_merge_does_not_overwrite_a_later_change(void **state)
+{
+	const struct bytes sent = BUNDLE, merged = BYTES_LITERAL("\011sites.txt\006merged");
+	bool is_another;
+
+	(void)state;
+	failing_new_directory();
+	write_identity("later");
+	assert_int_equal(identity_bundle_take(".", merged, &sent, &is_another, problem), ERR_AGAIN);
+	assert_true(text_is("sync/sites.txt", "later"));
+	assert_int_equal(take(sent), ERR_OK);
+	assert_int_equal(identity_bundle_take(".", merged, &sent, &is_another, problem), ERR_OK);
+	assert_true(text_is("sync/sites.txt", "merged"));
+}
+
 static void test_a_replacement_succeeds_only_if_it_is_durable(void **state)
 {
 	(void)state;
@@ -216,6 +253,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		failing_test(test_an_identity_is_gathered_completely_or_not_at_all),
 		failing_test(test_an_identity_is_installed_completely_or_reports_an_error),
+		failing_test(test_a_new_ca_never_has_the_successor_of_the_old_one),
+		failing_test(test_a_successor_stays_until_it_is_the_ca),
+		failing_test(test_a_merge_does_not_overwrite_a_later_change),
 		failing_test(test_a_replacement_succeeds_only_if_it_is_durable),
 		failing_test(test_a_new_directory_is_synced_with_all_its_parents),
 		failing_test(test_a_data_directory_is_locked_exactly_if_that_is_reported),
