@@ -217,7 +217,7 @@ groups:
         expr: increase(kedge_resent_reports_total[1h]) > 0 or (kedge_resent_reports_total > 0 unless kedge_resent_reports_total offset 1h)
         labels: {severity: warning}
         annotations:
-          summary: "a rollback may have brought deleted objects back on {{ $labels.instance }}"
+          summary: "resent writes may have brought deleted objects back on {{ $labels.instance }}"
           description: "Check the entries with the state resent in `kedge conflicts list`."
           runbook_url: "docs/alerts.md#kedgewritesresent"
       - alert: KedgeConflictJournalFull

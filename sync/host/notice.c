@@ -41,7 +41,7 @@ static const char *const texts[NOTICE_KINDS] = {
 		"sync: replaced a lost value with the peer's version, which may be older",
 	[NOTICE_OWNER_LOST] = "sync: keeping an object whose owner or claim is lost",
 	[NOTICE_OWNERS_BACK] = "sync: lost objects are back; kube-controller-manager must restart",
-	[NOTICE_RESENT] = "sync: a rollback may have undone a deletion; see `kedge conflicts list`",
+	[NOTICE_RESENT] = "sync: a resent write may undo a deletion; see `kedge conflicts list`",
 	[NOTICE_JOURNAL_FULL] = "sync: the conflict journal is full; dropped its oldest values",
 };
 

@@ -122,7 +122,7 @@ size_t journal_entry_list(struct reply *reply, struct bytes key, const struct st
 		out_end(&reply->out);
 	if (listing.is_resent)
 		out_format(&reply->out, "resent",
-			   "a machine that was rolled back sent a write to this object that may be "
+			   "a machine that was rolled back or promoted sent a write that may be "
 			   "old. If you had deleted the object or a field, delete it again");
 	reply_error(reply, e);
 	return listing.told + listing.is_resent;

@@ -178,9 +178,10 @@ static void add_journal(struct problems *problems)
 		problems_raise(problems, PROBLEM_CONFLICT_JOURNAL_FULL,
 			       "A full conflict journal dropped values in the last 24 hours.");
 	if (journal_events_is_recent(JOURNAL_RESENT))
-		problems_raise(
-			problems, PROBLEM_WRITES_RESENT,
-			"A machine was rolled back, and its writes may have undone deletions.");
+		problems_raise(problems, PROBLEM_WRITES_RESENT,
+			       "After a rollback or a promotion, a machine has resent writes that "
+			       "may have "
+			       "undone deletions.");
 }
 
 /* --- the machine ------------------------------------------------------------------------------ */
