@@ -8,6 +8,7 @@
 #include "shim/app/doctor/public_text.h"
 #include "shim/app/fleet/command_route.h"
 #include "shim/app/fleet/zone_file.h"
+#include "shim/app/machine/k3s_guard.h"
 #include "shim/app/machine/k3s_settings.h"
 #include "shim/app/runtime/pod_socket.h"
 #include "shim/app/serve/answers.h"
@@ -32,6 +33,12 @@
 /* The public function around the URL's parser reads the machine's files and runs dpkg. */
 #define setup_fail fail_quietly
 #include "shim/app/setup/upgrade_consent.c" /* NOLINT(bugprone-suspicious-include) */
+
+/* The public function around the parser of routes reads the machine's addresses. */
+static char *route_table;
+#define fopen(path, mode) fmemopen(route_table, strlen(route_table), "r")
+#include "shim/app/machine/k3s_address.c" /* NOLINT(bugprone-suspicious-include) */
+#undef fopen
 
 #define NOW_MS INT64_C(1806192000000) /* one hour before the clocks change in Europe */
 #define WORDS_MAX 16
@@ -292,6 +299,26 @@ static void check_k3s_unit(struct bytes text)
 	check_override(&settings);
 }
 
+/* The saved settings of k3s.  Anything but the current settings counts as a change. */
+static void check_saved_settings(const json_t *json)
+{
+	json_t *saved = json_deep_copy(json), *current = json_pack("{s[s]}", "disable", "traefik");
+	char name[K3S_NAME_BYTES];
+
+	fuzz_must(k3s_find_change(saved, current, name) == !json_equal(saved, current));
+	json_decref(saved);
+	json_decref(current);
+}
+
+static void check_routes(char *text)
+{
+	char name[IF_NAMESIZE];
+
+	route_table = text;
+	if (find_default_route(name))
+		fuzz_must(name[0] != '*' && strstr(text, name) && strstr(text, "00000000"));
+}
+
 /* The second machine of a pair parses what the first one has accepted. */
 static void check_keyring(struct bytes file)
 {
@@ -383,6 +410,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		{"token", .of_bytes = check_token},
 		{"k3s", .of_bytes = check_k3s_file},
 		{"unit", .of_bytes = check_k3s_unit},
+		{"saved", .of_json = check_saved_settings},
+		{"routes", .of_string = check_routes},
 		{"keyring", .of_bytes = check_keyring},
 		{"repository", .of_string = check_repository},
 		{"versions", .of_string = check_versions},
