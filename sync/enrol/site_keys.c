@@ -160,7 +160,7 @@ void site_keys_note_peer(const char *data_dir, bool is_old)
 	char sync_dir[PATH_BYTES], problem[ENROL_PROBLEM_BYTES];
 
 	folder_of(data_dir, sync_dir);
-	if (!(file_exists(sync_dir, SITE_KEYS_FILE) || enrol_hub_exists(data_dir)) ||
+	if (!(file_exists(sync_dir, IDENTITY_FILE) || enrol_hub_exists(data_dir)) ||
 	    is_old == site_keys_has_old_peer(data_dir))
 		return;
 	if (is_old ? file_replace(sync_dir, OLD_PEER_FILE, BYTES_LITERAL("\n"), problem)

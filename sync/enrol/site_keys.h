@@ -49,7 +49,7 @@ enum err site_keys_request(const struct site_keys *keys, size_t wanted, size_t a
 			   struct buffer *request, char problem[ENROL_PROBLEM_BYTES]);
 
 /* Records whether the other member runs a release before 0.6.0, which does not read the keys.
- * A hub records it too, because such a member does not confirm changes (bundle_base.h). */
+ * Such a member does not confirm changes either (bundle_base.h). */
 void site_keys_note_peer(const char *data_dir, bool is_old);
 bool site_keys_has_old_peer(const char *data_dir);
 

@@ -310,6 +310,15 @@ def old_peer(site):
     has_new_key(a, hub, old)
 
 
+def old_peer_pause(site):
+    _, a, b = create(site)
+    b.program = old_program()
+    b.start()
+    site.lead(a)
+    done = a.command("pause")
+    require(f"a peer that cannot confirm causes no warning: {done.stderr}", not done.returncode and not done.stderr)
+
+
 def old_replacement(site):
     site.program = old_program()
     hub, a, old = create(site)

@@ -19,7 +19,7 @@ case $version in
 	part "from_${version}_disclosure" tests/sync/hub/disclosure.py build/kedge rollback:old local_rules:sqlite:old
 	part "from_${version}_merges" tests/pair/merges.py build/kedge old_peer:{a,b} old_release_refuses old_member_takes_over
 	[ -z "${1:-}" ] || part "from_${version}_hub_promotion" tests/pair/hub_promotion.py build/kedge promotes:old
-	[ -z "${1:-}" ] || part "from_${version}_site_key" tests/pair/site_key.py build/kedge old_hub old_peer old_replacement
+	[ -z "${1:-}" ] || part "from_${version}_site_key" tests/pair/site_key.py build/kedge old_hub old_peer old_peer_pause old_replacement
 	;;
 0.4.0)
 	part "from_${version}_pod_access" tests/sync/access/run.py build/kedge plain_site:old old_hub
