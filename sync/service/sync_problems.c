@@ -46,14 +46,14 @@ static void add_shared_engine(struct sync_daemon *daemon, struct problems *probl
 	problems_fini(&found);
 }
 
-static void add_renewal(const struct renewal *renewal, struct problems *problems)
+static void add_renewal(struct sync_daemon *daemon, struct problems *problems)
 {
-	if (renewal->is_unstored)
+	if (daemon->renewal.is_unstored && !pause_is_on(daemon, ""))
 		problems_report(problems,
 				problem_of(PROBLEM_STATE_FILE_INVALID,
 					   "Fix that error. kedge tries again within ten minutes."),
 				"This site cannot store its renewed sync certificate: %s.",
-				renewal->problem);
+				daemon->renewal.problem);
 }
 
 void sync_problems_add_own(struct sync_daemon *daemon, struct problems *problems)
@@ -69,7 +69,7 @@ void sync_problems_add_own(struct sync_daemon *daemon, struct problems *problems
 				"No Kubernetes object of this site is replicated: %s.",
 				registry->why);
 	pod_access_add_problem(daemon, problems);
-	add_renewal(&daemon->renewal, problems);
+	add_renewal(daemon, problems);
 	key_change_add_problem(daemon, problems);
 	advertise_add_problems(&service_of(daemon)->hub, problems);
 }

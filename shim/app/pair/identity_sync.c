@@ -299,6 +299,14 @@ struct transport_receiver identity_sync_receiver(struct identity_sync *sync)
 	return (struct transport_receiver){on_message, sync};
 }
 
+/* Commands read the role from a file.  Each tick repeats this, in case the disk has failed. */
+static void mark_role(const struct identity_sync *sync)
+{
+	if (sync->role != PAIR_WAITING &&
+	    identity_bundle_is_following(sync->data_dir) == leads(sync->role))
+		identity_bundle_follow(sync->data_dir, !leads(sync->role));
+}
+
 void identity_sync_role(struct identity_sync *sync, enum pair_role role)
 {
 	struct buffer ours;
@@ -316,8 +324,7 @@ void identity_sync_role(struct identity_sync *sync, enum pair_role role)
 	}
 	sync->has_served |= leads(role);
 	sync->role = role;
-	if (leads(role) || role == PAIR_CATCHING_UP)
-		identity_bundle_follow(sync->data_dir, !leads(role));
+	mark_role(sync);
 	if (leads(role))
 		send_identity(sync);
 	else if (role == PAIR_CATCHING_UP && sync->transport)
@@ -344,6 +351,11 @@ bool identity_sync_tick(struct identity_sync *sync)
 			send_message(sync, MESSAGE_REQUEST, bytes_of(NULL, 0));
 	}
 	send_identity(sync);
+	mark_role(sync);
+	/* Nothing is retried without the peer, so an error may be out of date. */
+	if (sync->transport && !transport_session(sync->transport))
+		for (enum disk_step step = 0; step < STEP_COUNT; step++)
+			note_result(sync, step, ERR_OK, "");
 	if (sync->role != PAIR_LEADER && sync->role != PAIR_FOLLOWER)
 		return false;
 	if (sync->must_restart && !sync->has_served)
