@@ -78,17 +78,33 @@ enum err bundle_base_save(const char *data_dir, struct bytes bundle,
 	return e;
 }
 
-bool bundle_base_is_current(const char *data_dir)
+enum err bundle_base_check(const char *data_dir)
 {
 	struct buffer bundle = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
 	struct buffer base = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
 	char ignored[ENROL_PROBLEM_BYTES];
-	bool is_current = !identity_bundle_gather(data_dir, &bundle, ignored) &&
-			  make_base(buffer_bytes(&bundle), &base) && is_stored(data_dir, &base);
+	enum err e = identity_bundle_gather(data_dir, &bundle, ignored);
 
+	if (!e && !(make_base(buffer_bytes(&bundle), &base) && is_stored(data_dir, &base)))
+		e = ERR_AGAIN;
 	secret_fini(&bundle);
 	secret_fini(&base);
-	return is_current;
+	return e;
+}
+
+bool bundle_base_lacks(const char *data_dir, const char *name)
+{
+	struct buffer base = load(data_dir), file = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
+	char folder[PATH_BYTES], ignored[ENROL_PROBLEM_BYTES];
+	struct bytes confirmed;
+	bool found, is_confirmed;
+
+	is_confirmed = identity_bundle_find(buffer_bytes(&base), name, &confirmed) &&
+		       !file_read(folder_of(data_dir, folder), name, &file, &found, ignored) &&
+		       bytes_equal(confirmed, buffer_bytes(&file));
+	secret_fini(&base);
+	secret_fini(&file);
+	return !is_confirmed && !site_keys_has_old_peer(data_dir);
 }
 
 enum err bundle_base_merge(const char *data_dir, struct bytes ours, struct bytes leaders,

@@ -2,9 +2,12 @@
 /* hub_answer.c - one call of Enrol: who may have a certificate, and what it is. */
 #include "sync/enrol/hub_internal.h"
 
+#include "sync/enrol/bundle_base.h"
 #include "sync/enrol/message.h"
 #include "sync/enrol/problem.h"
 #include "sync/enrol/text.h"
+
+#define URGENT_RENEWAL_S (30 * DAY_S) /* before a certificate expires */
 
 struct asking {
 	struct enrol_hub *hub;
@@ -221,6 +224,18 @@ static enum err give(const struct asking *asking, struct enrol_site *site)
 	return e;
 }
 
+/* After a failover, a follower without the new CA would lock out each site that has renewed.  A
+ * join, a new key and a certificate that expires soon cannot wait. */
+static bool must_wait_for_follower(const struct asking *asking, const struct enrol_site *site)
+{
+	const struct enrol_hub *hub = asking->hub;
+	char data_dir[PATH_BYTES];
+
+	return hub->has_follower && hub->ca.next && !asking->request.proof.size &&
+	       has_key_of(asking, site) && site->expires_s - asking->now_s > URGENT_RENEWAL_S &&
+	       bundle_base_lacks(path_join(hub->folder, "..", data_dir), NEXT_FILE);
+}
+
 static enum err answer_by(void *context, struct site_list *draft)
 {
 	const struct asking *asking = context;
@@ -228,6 +243,10 @@ static enum err answer_by(void *context, struct site_list *draft)
 	enum err e = judge(asking, site);
 
 	asking->answer->size = 0;
+	if (!e && must_wait_for_follower(asking, site))
+		return problem_say(asking->problem, ERR_BUSY,
+				   "the hub's follower has not stored the new CA yet. If this lasts, "
+				   "run `kedge status` at that member");
 	return e ? e : give(asking, site);
 }
 

@@ -269,6 +269,11 @@ void enrol_hub_serial(struct enrol_hub *hub, char ret_serial[2 * ENROL_SERIAL_BY
 	pthread_mutex_unlock(&hub->lock);
 }
 
+void enrol_hub_note_follower(struct enrol_hub *hub, bool has_follower)
+{
+	hub->has_follower = has_follower;
+}
+
 bool enrol_hub_is_turning(struct enrol_hub *hub)
 {
 	return hub->is_turning;

@@ -45,6 +45,7 @@ struct enrol_hub {
 	struct pair ca;		    /* and its successor; change */
 	struct file_look next_look; /* of that one's file, as it was read; change */
 	atomic_bool is_turning;	    /* ca.next, for who has no lock */
+	atomic_bool has_follower;   /* see enrol_hub_note_follower() */
 	int64_t looked_s;	    /* whether the successor can take over; change */
 	int64_t own_until_s;	    /* of hub.pem; change */
 	struct file_look look;	    /* of the list as it was read; change */

@@ -30,6 +30,8 @@ enum err enrol_hub_rotate(struct enrol_hub *hub, int64_t now_s, char problem[ENR
 enum err enrol_hub_end_rotation(struct enrol_hub *hub, int64_t now_s,
 				char problem[ENROL_PROBLEM_BYTES]);
 bool enrol_hub_is_turning(struct enrol_hub *hub); /* one is under way */
+/* While a hub has a follower, sites do not get the new CA before that member has stored it. */
+void enrol_hub_note_follower(struct enrol_hub *hub, bool has_follower);
 /* The serial number of the hub's certificate, which each step replaces.  Empty if it is unknown. */
 void enrol_hub_serial(struct enrol_hub *hub, char ret_serial[2 * ENROL_SERIAL_BYTES + 1]);
 enum err enrol_hub_rotation(struct enrol_hub *hub, int64_t now_s, struct rotation *ret_rotation,

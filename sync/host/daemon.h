@@ -52,6 +52,7 @@ struct sync_pair {
 	 * loop. */
 	void (*ready)(void *context, uint64_t turn);
 	void *context;
+	bool (*has_follower)(void *context); /* that could take over now; any thread */
 };
 
 enum sync_part {

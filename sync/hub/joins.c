@@ -6,6 +6,7 @@
 
 #include "shim/base/audit.h"
 #include "sync/enrol/message.h"
+#include "sync/enrol/rotation.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -79,7 +80,10 @@ static void begin_first(struct sync_hub *hub)
 static void on_work(struct loop_job *job)
 {
 	struct join_request *join = container_of(job, struct join_request, job);
+	const struct sync_pair *pair = &join->hub->daemon->leading.pair;
 
+	if (pair->has_follower)
+		enrol_hub_note_follower(join->hub->daemon->hub, pair->has_follower(pair->context));
 	join->e = enrol_hub_answer(join->hub->daemon->hub, buffer_bytes(&join->request),
 				   daemon_wall_s(), &join->answer, join->problem);
 }

@@ -79,15 +79,47 @@ def follower_cannot_store(site, then):
     soon("the report ends", lambda: "KedgeStateFileInvalid" not in alerts(b))
 
 
-def commands_wait(site):
+def syncs(shop, hub, name):
+    shop.put(PREFIX + name)
+    soon("the site syncs", lambda: TWIN + PREFIX + name in hub.keys())
+
+
+def hub_pair_with_site(site):
     a, b = hub_pair(site)
     token = a.ask("site", "add", "shop")["token"]
     require("the follower has a reported token", "shop" in names(b))
     shop = Member(site, "shop")
     shop.must("join", token)
     shop.start()
-    shop.put(PREFIX + "new")
-    soon("the site syncs", lambda: TWIN + PREFIX + "new" in a.keys())
+    syncs(shop, a, "first")
+    both_have(site, "sites.txt", read(a, "sites.txt"))
+    return a, b, shop
+
+
+def rotation_waits(site, then):
+    a, b, shop = hub_pair_with_site(site)
+    old, obstacle = read(shop, "site.pem"), b.directory / "sync/ca.next.pem.new"
+    obstacle.mkdir()
+    rotate(a, "--begin")
+    soon("the site has to wait", lambda: "has not stored the new CA" in shop.log.read_text())
+    if then == "failover":
+        a.kill()
+        b.becomes("leads alone")
+        syncs(shop, b, "second")
+        soon("an error that is not retried is not reported", lambda: "KedgeStateFileInvalid" not in alerts(b))
+    else:
+        obstacle.rmdir()
+        soon("the site renews", lambda: read(shop, "site.pem") != old)
+
+
+def role_not_stored(site):
+    a, _ = hub_pair(site)
+    (a.directory / "sync/follows").touch()
+    soon("the leader accepts commands", lambda: a.command("site", "add", "new").returncode == 0)
+
+
+def commands_wait(site):
+    a, b, _ = hub_pair_with_site(site)
     for command in "pause", "resume":
         a.must(command, "--site", "shop")
         require(f"the follower knows of the {command}",
@@ -152,8 +184,7 @@ def both_led(site, rotations):
     both_have(site, "ca.pem", new_ca)
     require("a CA that has lost is saved", read(a, "ca.discarded.pem") + read(b, "ca.discarded.pem") == other_ca)
     shop.start()
-    shop.put(PREFIX + "new")
-    soon("a site of the new CA syncs", lambda: TWIN + PREFIX + "new" in a.keys())
+    syncs(shop, a, "new")
 
 
 def site_renewed_alone(site):
@@ -171,11 +202,11 @@ def site_renewed_alone(site):
     both_have(site, "site.pem", renewed)
     both_have(site, "box._replacing", "")
     hub.start()
-    a.put(PREFIX + "new")
-    soon("the site syncs", lambda: TWIN + PREFIX + "new" in hub.keys())
+    syncs(a, hub, "new")
 
 
 SHORT = ["failover", "follower_cannot_store:leads", "follower_is_damaged", "commands_wait"]
 LONG = ["both_led:one", "both_led:two", "site_renewed_alone", "follower_cannot_store:follows",
-        "leader_gets_an_old_list", "both_changed_a_site", "leader_leaves"]
+        "leader_gets_an_old_list", "both_changed_a_site", "leader_leaves", "rotation_waits:failover",
+        "rotation_waits:repair", "role_not_stored"]
 sys.exit(run_all(globals(), LONG + SHORT if "--long" in sys.argv else sys.argv[2:] or SHORT))

@@ -234,6 +234,13 @@ static void on_sync_ready(void *context, uint64_t epoch)
 	pair_ready(program->pair, epoch_of(epoch));
 }
 
+static bool has_follower(void *context)
+{
+	struct program *program = context;
+
+	return pair_role(program->pair) == PAIR_LEADER;
+}
+
 static void on_tick(void *context)
 {
 	struct program *program = context;
@@ -342,7 +349,8 @@ bool paired_open(struct program *program)
 		program->add_pair_problems = paired_report_problems;
 	}
 	if (!e && program->pair && program->sync) {
-		const struct sync_pair pair = {pair_number(program->pair), on_sync_ready, program};
+		const struct sync_pair pair = {pair_number(program->pair), on_sync_ready, program,
+					       has_follower};
 
 		sync_daemon_pair(program->sync, &pair);
 	}
