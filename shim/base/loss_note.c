@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define NOTE_BYTES (4 * KIB)
 #define DETAIL_BYTES (3 * KIB)
@@ -38,4 +39,32 @@ void loss_note_add(const char *data_dir, const char *line)
 void loss_note_add_detail(const char *data_dir, const char *line)
 {
 	add_line(data_dir, line, DETAIL_BYTES);
+}
+
+static bool keep_identity_lines(const char *path)
+{
+	char text[NOTE_BYTES];
+	size_t kept = 0, size;
+
+	if (small_file_read(path, text, sizeof(text)) < 0)
+		return errno == ENOENT;
+	for (const char *line = text; *line; line += size) {
+		size = strcspn(line, "\n");
+		size += line[size] == '\n';
+		if (strncmp(line, LOSS_NOTE_IDENTITY, strlen(LOSS_NOTE_IDENTITY)) != 0)
+			continue;
+		memmove(text + kept, line, size);
+		kept += size;
+	}
+	return kept ? small_file_replace(path, bytes_of(text, kept), 0644) : !unlink(path);
+}
+
+void loss_note_forget_database(const char *data_dir)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/" LOSS_NOTE_NAME, data_dir);
+	if (!keep_identity_lines(path))
+		log_error("cannot record that the database is complete again",
+			  LOG_STRING("file", path), LOG_STRING("error", strerror(errno)));
 }

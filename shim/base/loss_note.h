@@ -9,10 +9,14 @@
 #define SHIM_BASE_LOSS_NOTE_H
 
 #define LOSS_NOTE_NAME "kedge.loss"
+/* Begins a line about certificates or sites, which another database does not bring back. */
+#define LOSS_NOTE_IDENTITY "identity: "
 
 /* Adds a line, unless the file has it already. */
 void loss_note_add(const char *data_dir, const char *line);
 /* The same for an entry of a long list.  It leaves space for other lines. */
 void loss_note_add_detail(const char *data_dir, const char *line);
+/* Removes all lines except those with LOSS_NOTE_IDENTITY.  The caller syncs the directory. */
+void loss_note_forget_database(const char *data_dir);
 
 #endif

@@ -119,9 +119,9 @@ enum err bundle_base_merge(const char *data_dir, struct bytes ours, struct bytes
 	if (!e && bundle_merge(&sides, merged, &conflicts))
 		e = problem_no_memory(problem);
 	if (!e && conflicts.has_sites)
-		loss_note_add(data_dir, SITES_NOTE);
+		loss_note_add(data_dir, LOSS_NOTE_IDENTITY SITES_NOTE);
 	if (!e && conflicts.ca.size) {
-		loss_note_add(data_dir, DISCARDED_NOTE);
+		loss_note_add(data_dir, LOSS_NOTE_IDENTITY DISCARDED_NOTE);
 		e = file_replace(folder_of(data_dir, folder), DISCARDED_FILE, conflicts.ca,
 				 problem);
 	}

@@ -165,6 +165,7 @@ def both_changed_a_site(site):
     promote_outdated(a, b, lambda: a.must("site", "set", "kept", "--namespaces", "one"))
     b.must("site", "set", "kept", "--namespaces", "other")
     a.start()
+    site.in_sync()  # The report must outlast the copy of the database.
     soon("the conflict is reported", lambda: "the same site" in read(a, "../kedge.loss") + read(b, "../kedge.loss"))
 
 

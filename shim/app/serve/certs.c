@@ -53,7 +53,7 @@ enum err serve_prepare_certificates(const struct config *config, struct cert_dir
 			e = ERR_BAD_MEMBER_URLS;
 	if (!e && !plan && cert_dir_has_lost_ca(config->cert_dir))
 		loss_note_add(
-			config->data_dir,
+			config->data_dir, LOSS_NOTE_IDENTITY
 			"ca.crt was missing in the certificate directory, so kedge has created a "
 			"new CA, and rejects clients that have copies of the earlier certificates");
 	if (!e)

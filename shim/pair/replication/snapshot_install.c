@@ -17,8 +17,7 @@
 #include <unistd.h>
 
 /* The files that belong to the old database, including its highest published revision. */
-static const char *const former[] = {STORE_DB_NAME "-wal", STORE_DB_NAME "-shm", SEEN_NAME,
-				     LOSS_NOTE_NAME};
+static const char *const former[] = {STORE_DB_NAME "-wal", STORE_DB_NAME "-shm", SEEN_NAME};
 
 static enum err cannot(const char *path, char *problem)
 {
@@ -38,6 +37,7 @@ static enum err remove_former(const char *data_dir, char *problem)
 		if (e)
 			return e;
 	}
+	loss_note_forget_database(data_dir);
 	return datadir_sync(data_dir, problem);
 }
 

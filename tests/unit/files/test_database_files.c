@@ -103,6 +103,29 @@ static void test_the_copy_of_the_leader_never_gets_the_old_wal(void **state)
 	}
 }
 
+static void test_the_copy_of_the_leader_ends_only_the_reports_about_the_database(void **state)
+{
+	static const char all[] = "keys\nidentity: a CA\nvalues\nidentity: a site";
+	static const char kept[] = "identity: a CA\nidentity: a site";
+
+	(void)state;
+	for (failing_start(FAIL_ANY); failing_next();) {
+		text_write("kedge.loss", all);
+		text_write(COPY_NAME, "new");
+		(void)FAILING(snapshot_install(".", false, problem));
+		assert_true(text_is("kedge.loss", all) || text_is("kedge.loss", kept));
+	}
+	failing_new_directory();
+	text_write("kedge.loss", all);
+	text_write(COPY_NAME, "new");
+	assert_int_equal(snapshot_install(".", false, problem), ERR_OK);
+	assert_true(text_is("kedge.loss", kept));
+	text_write("kedge.loss", "keys\n");
+	text_write(COPY_NAME, "new");
+	assert_int_equal(snapshot_install(".", false, problem), ERR_OK);
+	assert_true(text_is("kedge.loss", NULL));
+}
+
 static void test_a_corrupt_database_is_set_aside_as_a_whole(void **state)
 {
 	(void)state;
@@ -162,6 +185,7 @@ int main(void)
 		failing_test(test_a_crash_of_a_joining_member_loses_no_file),
 		failing_test(test_a_start_after_a_crash_finds_both_files_or_neither),
 		failing_test(test_the_copy_of_the_leader_never_gets_the_old_wal),
+		failing_test(test_the_copy_of_the_leader_ends_only_the_reports_about_the_database),
 		failing_test(test_a_corrupt_database_is_set_aside_as_a_whole),
 		failing_test(test_a_manual_repair_keeps_the_database_of_the_previous_one),
 		failing_test(test_an_interrupted_repair_changes_nothing_or_can_be_completed),
