@@ -164,6 +164,8 @@ static void read_rows(struct verifier *verifier, int64_t now_ns)
 	enum err e = store_reader_new(verifier->store, &reader);
 	size_t bytes = 0;
 
+	if (!e)
+		e = replica_use_small_cache(reader);
 	while (!e && verifier->next_row != INT64_MAX && bytes < PAGE_SCAN_STEP_BYTES)
 		e = replica_rows(reader, &verifier->next_row, verifier->last_revision, count_bytes,
 				 &bytes);

@@ -136,6 +136,11 @@ void replica_state_fini(struct replica_state *replica)
 
 /* --- rows ------------------------------------------------------------------------------------- */
 
+enum err replica_use_small_cache(struct store_reader *reader)
+{
+	return conn_exec(&reader->conn, "PRAGMA cache_size=-64"); /* in KiB */
+}
+
 enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, replica_row_fn *fn,
 		      void *context)
 {

@@ -50,6 +50,9 @@ int64_t store_lost_until(const struct store *store);
 /* The other store has supplied every acknowledged write. */
 void store_forget_lost(struct store *store);
 
+/* For a reader that reads each page once.  The allocator would keep a large cache after its use. */
+enum err replica_use_small_cache(struct store_reader *reader);
+
 /* Stops the expiry of leases until store_lead(). */
 void store_follow(struct store *store);
 /* The writer accepts no group while it defragments.  Any thread may call this; it does not
