@@ -12,6 +12,7 @@ import card
 from servers import Members, Pair
 
 IDLE_SECONDS = 10
+SETTLE_SECONDS = 15  # until kedge has finished the first of its daily scans
 GROWTH_KEYS = [1000, 10000, 100000, 1000000]
 GROWTH_WATCHERS = [1, 10, 100, 1000, 10000]
 GROWTH_VALUES = [100, 1000, 10000, 100000, 1000000]
@@ -79,7 +80,7 @@ def run_start(bench, round_number, keys):
 
 
 def run_idle(bench, server, round_number):
-    time.sleep(1 if bench.quick else 3)
+    time.sleep(SETTLE_SECONDS)
     seconds = 3 if bench.quick else IDLE_SECONDS
     before = server.cpu_s()
     time.sleep(seconds)
