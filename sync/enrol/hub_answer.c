@@ -245,8 +245,8 @@ static enum err answer_by(void *context, struct site_list *draft)
 	asking->answer->size = 0;
 	if (!e && must_wait_for_follower(asking, site))
 		return problem_say(asking->problem, ERR_BUSY,
-				   "the hub's follower has not stored the new CA yet. If this lasts, "
-				   "run `kedge status` at that member");
+				   "the hub's follower has not stored the new CA yet. If this "
+				   "lasts, run `kedge status` at that member");
 	return e ? e : give(asking, site);
 }
 
