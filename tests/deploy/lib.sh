@@ -74,8 +74,16 @@ need_node_image() {
 
 # node_start NAME [OPTION of docker run...] : systemd in a container, without privileges beyond what it needs to make namespaces.
 node_start() {
+	local hierarchy groups=(-v /sys/fs/cgroup:/sys/fs/cgroup:rw)
+	# With cgroup v1, systemd makes the parent of the hierarchies read-only, so that must not be the host's.
+	if [ ! -f /sys/fs/cgroup/cgroup.controllers ]; then
+		groups=(--tmpfs /sys/fs/cgroup:mode=755)
+		for hierarchy in /sys/fs/cgroup/*; do
+			[ -L "$hierarchy" ] || [ ! -f "$hierarchy/cgroup.procs" ] || groups+=(-v "$hierarchy:$hierarchy:rw")
+		done
+	fi
 	docker run -d --name "$1" --hostname node --cap-add SYS_ADMIN --cap-add SYS_PTRACE --cap-add SYS_NICE --cgroupns=host \
-		-v /sys/fs/cgroup:/sys/fs/cgroup:rw --tmpfs /run --tmpfs /run/lock --tmpfs /tmp:exec \
+		"${groups[@]}" --tmpfs /run --tmpfs /run/lock --tmpfs /tmp:exec \
 		--security-opt seccomp=unconfined --security-opt systempaths=unconfined \
 		--network none "${@:2}" "$NODE_IMAGE" >/dev/null || return 1
 	for _ in $(seq 60); do
