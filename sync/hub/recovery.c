@@ -3,6 +3,7 @@
 
 #include "shim/base/audit.h"
 #include "shim/base/log.h"
+#include "shim/output/problems.h"
 #include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/hub.h"
 
@@ -16,7 +17,7 @@
 
 void recovery_write_revocations(struct sync_hub *hub, struct buffer *revocations)
 {
-	char problem[ENROL_PROBLEM_BYTES];
+	char *problem = hub->revocations_retry.problem;
 
 	revocations->bytes_max = REVOCATIONS_BYTES_MAX;
 	if (hub->daemon->hub) {
@@ -33,7 +34,7 @@ void recovery_write_revocations(struct sync_hub *hub, struct buffer *revocations
 static void store_revocations(struct sync_hub *hub, struct bytes sealed)
 {
 	struct revocations_retry *retry = &hub->revocations_retry;
-	char problem[ENROL_PROBLEM_BYTES];
+	char *problem = retry->problem;
 
 	if (!sealed.size || sealed.size > sizeof(retry->unstored))
 		return;
@@ -127,6 +128,20 @@ void recovery_site_tick(struct sync_hub *hub)
 		repeat_hellos(hub);
 	}
 	buffer_fini(&stored);
+}
+
+void recovery_add_problem(const struct sync_hub *hub, struct problems *problems)
+{
+	const struct revocations_retry *retry = &hub->revocations_retry;
+
+	if (retry->is_unsent || retry->unstored_size)
+		problems_report(
+			problems,
+			problem_of(PROBLEM_STATE_FILE_INVALID,
+				   "Fix that error. kedge tries again within ten minutes."),
+			"This site cannot keep its copy of the hub's list of removed sites, "
+			"which the hub needs after a restore: %s.",
+			retry->problem);
 }
 
 /* --- sites that joined after the snapshot ----------------------------------------------------- */

@@ -9,6 +9,7 @@
 #include "sync/enrol/recovery.h"
 #include "sync/host/daemon.h"
 
+struct problems;
 struct sync_conn;
 struct sync_hub;
 
@@ -17,6 +18,7 @@ struct sync_hub;
 struct revocations_retry {
 	int64_t from_ms, pause_ms;
 	bool is_unsent;
+	char problem[ENROL_PROBLEM_BYTES]; /* of the latest failure */
 	size_t unstored_size;
 	uint8_t unstored[REVOCATIONS_BYTES_MAX];
 };
@@ -30,6 +32,7 @@ bool recovery_handle_revocations(struct sync_hub *hub, struct sync_conn *conn,
 void recovery_tick(struct sync_hub *hub);
 /* At a site: repeats a failed read or write of the revocations. */
 void recovery_site_tick(struct sync_hub *hub);
+void recovery_add_problem(const struct sync_hub *hub, struct problems *problems);
 /* At a hub whose etcd was restored: puts a site back on the list. */
 void recovery_rejoin(struct sync_hub *hub, const struct enrol_certified *certified);
 

@@ -70,6 +70,7 @@ void sync_problems_add_own(struct sync_daemon *daemon, struct problems *problems
 				registry->why);
 	pod_access_add_problem(daemon, problems);
 	add_renewal(daemon, problems);
+	recovery_add_problem(&service_of(daemon)->hub, problems);
 	key_change_add_problem(daemon, problems);
 	advertise_add_problems(&service_of(daemon)->hub, problems);
 }

@@ -38,7 +38,7 @@ def removal_not_stored(site):
     hub, shop, files = connected(site)
     (files / "revocations.new").mkdir()
     hub.must("site", "remove", "stolen")
-    soon("the write fails", lambda: "cannot store the hub's list" in shop.log.read_text())
+    soon("the site reports it", lambda: "KedgeStateFileInvalid" in alerts(shop))
     (files / "revocations.new").rmdir()
     soon("the site stores the removal", (files / "revocations").exists)
 
@@ -56,8 +56,10 @@ def removal_not_read(site):
     hub.start()
     syncs(hub, shop, "second")
     require("the restored hub admits the removed site", "state: removed" not in sites.read_text())
+    require("the site reports it", "KedgeStateFileInvalid" in alerts(shop))
     hidden.rename(stored)
     soon("the hub removes it again", lambda: "state: removed" in sites.read_text())
+    soon("the report ends", lambda: "KedgeStateFileInvalid" not in alerts(shop))
 
 
 sys.exit(run_all(globals(), sys.argv[2:] or ["certificate_not_stored", "removal_not_stored", "removal_not_read"]))
