@@ -57,7 +57,7 @@ $(OUT)/tests/bench/links: $(OUT)/tests/bench/links.o $(OUT)/tests/unit/link/link
 	@$(LINK) -o $@ $^ $(LIBS) -lcmocka
 
 $(OUT)/tests/bench/fleet: $(OUT)/tests/bench/fleet.o $(OUT)/tests/bench/fleet_list.o $(OUT)/libkedge.a
-	@$(LINK) -o $@ $^ $(LIBS)
+	@$(LINK) -Wl,--wrap=channel_sockets_arg -o $@ $^ $(LIBS)
 
 ENGINE_TESTS := $(filter-out %_parts %_values,$(filter $(OUT)/tests/unit/engine/% $(OUT)/tests/unit/inspect/%,$(UNIT)))
 $(ENGINE_TESTS): $(OUT)/tests/unit/engine/engine_rig.o

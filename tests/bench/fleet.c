@@ -76,6 +76,17 @@ _Noreturn void fleet_die(const char *why)
 
 /* --- links ------------------------------------------------------------------------------------ */
 
+/* A site keeps a second descriptor of its socket for TCP statistics.  The simulated sites do
+ * without those, so that 10,000 of them fit into a limit of 20,000 descriptors. */
+grpc_arg __wrap_channel_sockets_arg(struct channel_sockets *sockets);
+grpc_arg __wrap_channel_sockets_arg(struct channel_sockets *sockets)
+{
+	static char key[] = "kedge.unused";
+
+	(void)sockets;
+	return (grpc_arg){.type = GRPC_ARG_INTEGER, .key = key};
+}
+
 /* Each has the address in memory of its own, by which its links are known. */
 static struct member *member_of(const struct link *link)
 {

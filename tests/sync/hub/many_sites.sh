@@ -98,6 +98,7 @@ until_even() { # WHAT [COMMAND]: the command runs after each report
 write_to_first_sites() { python3 "$here/cloud.py" "${members_ports[0]}" 20 20 20 >/dev/null; }
 
 ulimit -n "$(ulimit -Hn)"
+members_flags=(--quota-backend-bytes $((8 << 30))) # 10,000 sites nearly fill the default quota.
 hubs_begin
 hub_start 0
 is_up "${client_ports[0]}"

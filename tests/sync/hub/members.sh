@@ -6,6 +6,7 @@
 # shellcheck disable=SC2154 # bare, work, etcd_bin: from there
 
 members_ports=()
+members_flags=()
 
 member_start() {
 	local i=$1 cluster="" j
@@ -15,7 +16,7 @@ member_start() {
 		--advertise-client-urls "http://127.0.0.1:${members_ports[$((2 * i))]}" \
 		--listen-peer-urls "http://127.0.0.1:${members_ports[$((2 * i + 1))]}" \
 		--initial-advertise-peer-urls "http://127.0.0.1:${members_ports[$((2 * i + 1))]}" \
-		--initial-cluster "$cluster" --initial-cluster-token "$$" \
+		--initial-cluster "$cluster" --initial-cluster-token "$$" "${members_flags[@]}" \
 		--heartbeat-interval 100 --election-timeout 1000 >>"$work/m$i.log" 2>&1 &
 	echo $! >"$work/m$i.pid"
 	disown # so that the shell does not tell of its end
