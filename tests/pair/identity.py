@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""identity.py KEDGE [--long] : a running pair joins a hub, and its members restart one after the other."""
+"""identity.py KEDGE [--long | SCENARIO...] : a running pair joins a hub, and its members restart in turn."""
 import pathlib
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import happens, require, soon  # noqa: E402
-from machines import TWIN, Ledger, run_all, start_hub, status  # noqa: E402
+from machines import TWIN, Ledger, Member, run_all, start_hub, status  # noqa: E402
+
+IDENTITY = "site.pem"
 
 
 def restarts(member):
@@ -47,5 +49,31 @@ def nobody_restarts(site):
     soon("the site connects", lambda: is_connected(site))
 
 
-SCENARIOS = ["operator_restarts:leader", "operator_restarts:follower"] + ["nobody_restarts"] * ("--long" in sys.argv)
-sys.exit(run_all(globals(), SCENARIOS))
+def leader_cannot_store(site, then):
+    leader, follower = site.create()
+    hub = start_hub(site)
+    ours, theirs = (member.directory / "sync" / IDENTITY for member in (leader, follower))
+    ours.parent.mkdir(mode=0o700, exist_ok=True)
+    obstacle = ours.with_name(IDENTITY + ".new")
+    obstacle.mkdir()
+    hub.invite(follower)
+    joined = theirs.read_text()
+    soon("the follower reports the leader's error", lambda: "identity-error" in follower.conditions())
+    if then == "restart":
+        ours.with_name("paused").touch()  # The files of a leader count only if it has some.
+        follower.stop()
+        follower.start()
+        site.in_sync()
+        require("the follower keeps the only copy", not happens(lambda: not theirs.exists(), 5))
+    if then == "newer":
+        other = Member(site, "other")
+        hub.invite(other, "other")
+        joined = (other.directory / "sync" / IDENTITY).rename(ours).read_text()
+    obstacle.rmdir()
+    soon("both have the identity", lambda: ours.exists() and ours.read_text() == theirs.read_text() == joined)
+    soon("the report ends", lambda: "identity-error" not in follower.conditions())
+
+
+SHORT = ["operator_restarts:leader", "operator_restarts:follower"]
+LONG = ["nobody_restarts", "leader_cannot_store:repair", "leader_cannot_store:restart", "leader_cannot_store:newer"]
+sys.exit(run_all(globals(), LONG + SHORT if "--long" in sys.argv else sys.argv[2:] or SHORT))

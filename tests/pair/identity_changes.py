@@ -72,11 +72,13 @@ def follower_cannot_store(site, then):
     new_ca = read(a, "ca.next.pem")
     require("only the leader has the new CA", new_ca and not read(b, "ca.next.pem"))
     require("the follower reports it", "KedgeStateFileInvalid" in alerts(b))
+    soon("the leader reports it too", lambda: "identity-error" in a.conditions())
+    require("a switchover warns", "ca.next.pem" in a.command("pair", "switchover", "--dry-run").stdout)
     if then == "leads":
         site.lead(b)
     obstacle.rmdir()
     both_have(site, "ca.next.pem", new_ca)
-    soon("the report ends", lambda: "KedgeStateFileInvalid" not in alerts(b))
+    soon("the reports end", lambda: not any("KedgeStateFileInvalid" in alerts(member) for member in (a, b)))
 
 
 def syncs(shop, hub, name):

@@ -16,6 +16,7 @@
 #define MESSAGE_READS_KEYS 3 /* precedes the others since 0.6.0; see site_keys_note_peer() */
 #define MESSAGE_LEADS 4 /* follows it if the sender leads */
 #define MESSAGE_STORED 5 /* the SHA-256 of the leader's bundle, and the merged one if it differs */
+#define MESSAGE_ERROR 6 /* why the sender cannot read or store its files; empty: it can again */
 
 #define RETRY_S 3
 
@@ -34,6 +35,9 @@ struct identity_sync {
 	enum pair_role role;
 	uint64_t session; /* in which `agreed` was exchanged; 0: none */
 	struct buffer agreed;
+	/* The follower's new identity, which this leader has failed to store.  Meanwhile, the
+	 * leader sends no files, because they would overwrite the only stored copy. */
+	struct buffer unstored;
 	uint64_t reads_keys_session; /* in which the peer last sent MESSAGE_READS_KEYS */
 	bool peer_leads;	     /* as of its latest message */
 	unsigned retry_s;	     /* until the exchange is repeated; 0: it need not be */
@@ -44,6 +48,9 @@ struct identity_sync {
 	uint64_t settled_s; /* time in sync since the latest change of the role or the identity */
 	pthread_mutex_t errors_lock;
 	char errors[STEP_COUNT][ENROL_PROBLEM_BYTES]; /* of the latest attempt; "": none */
+	char peer_error[ENROL_PROBLEM_BYTES];
+	uint64_t peer_error_session;
+	uint64_t told_session; /* in which the peer was told the current error; 0: none */
 };
 
 /* Records the result of an access to the disk, and returns whether it has succeeded. */
@@ -53,6 +60,8 @@ static bool note_result(struct identity_sync *sync, enum disk_step step, enum er
 	if (e && strcmp(sync->errors[step], problem) != 0)
 		log_error("pair: cannot read or store the sync identity; will retry",
 			  LOG_STRING("error", problem));
+	if (strcmp(sync->errors[step], e ? problem : "") != 0)
+		sync->told_session = 0;
 	if (e && step != STEP_READ) /* Each tick reads the files anyway. */
 		sync->retry_s = RETRY_S;
 	pthread_mutex_lock(&sync->errors_lock);
@@ -98,6 +107,40 @@ static enum err send_message(struct identity_sync *sync, uint8_t kind, struct by
 	return e ? e : send_frame(sync, kind, bundle);
 }
 
+/* --- errors ----------------------------------------------------------------------------------- */
+
+static const char *own_error(const struct identity_sync *sync)
+{
+	for (enum disk_step step = 0; step < STEP_COUNT; step++)
+		if (sync->errors[step][0])
+			return sync->errors[step];
+	return "";
+}
+
+static void note_peer_error(struct identity_sync *sync, uint64_t session, struct bytes text)
+{
+	pthread_mutex_lock(&sync->errors_lock);
+	snprintf(sync->peer_error, sizeof(sync->peer_error), "%.*s", (int)text.size,
+		 (const char *)text.data);
+	pthread_mutex_unlock(&sync->errors_lock);
+	sync->peer_error_session = session;
+}
+
+static void exchange_errors(struct identity_sync *sync)
+{
+	uint64_t session = sync->transport ? transport_session(sync->transport) : 0;
+
+	if (session != sync->peer_error_session)
+		note_peer_error(sync, session, bytes_of_string(""));
+	/* The exchange is not repeated without the peer, so an error may be out of date. */
+	if (!session && !sync->unstored.size)
+		for (enum disk_step step = 0; step < STEP_COUNT; step++)
+			note_result(sync, step, ERR_OK, "");
+	if (session && session != sync->told_session &&
+	    !send_message(sync, MESSAGE_ERROR, bytes_of_string(own_error(sync))))
+		sync->told_session = session;
+}
+
 /* --- sending ---------------------------------------------------------------------------------- */
 
 static bool gather(struct identity_sync *sync, struct buffer *bundle)
@@ -136,7 +179,7 @@ static void send_identity(struct identity_sync *sync)
 	bool is_known = session && session == sync->session, is_leader = leads(sync->role);
 	struct buffer bundle;
 
-	if (!session || (!is_known && !is_leader) || !gather(sync, &bundle))
+	if (!session || sync->unstored.size || (!is_known && !is_leader) || !gather(sync, &bundle))
 		return;
 	if ((is_known && is_agreed(sync, buffer_bytes(&bundle))) ||
 	    send_message(sync, MESSAGE_IDENTITY, buffer_bytes(&bundle))) {
@@ -207,14 +250,52 @@ static void confirm(struct identity_sync *sync, struct bytes leaders, bool was_m
 	identity_bundle_fini(&answer);
 }
 
+/* Whether `kedge join` or `kedge site add` has created an identity here since the last attempt. */
+static bool has_new_identity(const struct identity_sync *sync, struct bytes ours)
+{
+	const struct bytes before = buffer_bytes(&sync->agreed);
+
+	return !identity_bundle_same_file(before, ours, IDENTITY_FILE) ||
+	       !identity_bundle_same_file(before, ours, "ca.pem");
+}
+
+static void retry_unstored(struct identity_sync *sync)
+{
+	struct buffer ours;
+	bool is_superseded;
+
+	sync->retry_s = RETRY_S;
+	if (!gather(sync, &ours))
+		return;
+	is_superseded = has_new_identity(sync, buffer_bytes(&ours));
+	identity_bundle_fini(&ours);
+	if (is_superseded || store(sync, buffer_bytes(&sync->unstored), NULL))
+		identity_bundle_fini(&sync->unstored);
+	else if (gather(sync, &ours))
+		agree(sync, 0, &ours);
+}
+
+static void keep_unstored(struct identity_sync *sync, struct bytes theirs)
+{
+	char ignored[ENROL_PROBLEM_BYTES];
+
+	if (!leads(sync->role) || sync->peer_leads)
+		return;
+	sync->unstored = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
+	if (identity_bundle_check(theirs, ignored) || !buffer_append(&sync->unstored, theirs))
+		sync->retry_s = 0; /* A repeated exchange would overwrite the follower's files. */
+}
+
 static void receive_identity(struct identity_sync *sync, uint64_t session, struct bytes theirs)
 {
 	bool merges = sync->peer_leads && bundle_base_may_exist(sync->data_dir), is_stored;
 	struct buffer ours;
 
+	identity_bundle_fini(&sync->unstored);
 	/* Two leaders would swap their files, so they wait until one of them follows. */
 	if ((sync->peer_leads && leads(sync->role)) || !gather(sync, &ours)) {
 		sync->retry_s = RETRY_S;
+		keep_unstored(sync, theirs);
 		return;
 	}
 	/* This member joined a hub before the members connected, so the pair adopts its
@@ -229,8 +310,8 @@ static void receive_identity(struct identity_sync *sync, uint64_t session, struc
 	identity_bundle_fini(&ours);
 	if (!leads(sync->role)) /* the directory may be new */
 		identity_bundle_follow(sync->data_dir, true);
-	else if (!is_stored) /* A repeated exchange would overwrite the follower's new identity. */
-		sync->retry_s = 0;
+	if (!is_stored)
+		keep_unstored(sync, theirs);
 	if (!gather(sync, &ours))
 		return;
 	agree(sync, session, &ours);
@@ -276,6 +357,8 @@ static void receive(struct identity_sync *sync, uint64_t session, struct bytes b
 	} else if (bytes.size == 1 && bytes.data[0] == MESSAGE_REQUEST && leads(sync->role)) {
 		sync->session = 0;
 		send_identity(sync);
+	} else if (bytes.size && bytes.data[0] == MESSAGE_ERROR) {
+		note_peer_error(sync, session, bytes_of(bytes.data + 1, bytes.size - 1));
 	} else if (bytes.size && bytes.data[0] == MESSAGE_IDENTITY) {
 		receive_identity(sync, session, bytes_of(bytes.data + 1, bytes.size - 1));
 	}
@@ -350,12 +433,11 @@ bool identity_sync_tick(struct identity_sync *sync)
 		else
 			send_message(sync, MESSAGE_REQUEST, bytes_of(NULL, 0));
 	}
+	if (sync->unstored.size && !sync->retry_s && leads(sync->role))
+		retry_unstored(sync);
 	send_identity(sync);
 	mark_role(sync);
-	/* Nothing is retried without the peer, so an error may be out of date. */
-	if (sync->transport && !transport_session(sync->transport))
-		for (enum disk_step step = 0; step < STEP_COUNT; step++)
-			note_result(sync, step, ERR_OK, "");
+	exchange_errors(sync);
 	if (sync->role != PAIR_LEADER && sync->role != PAIR_FOLLOWER)
 		return false;
 	if (sync->must_restart && !sync->has_served)
@@ -368,20 +450,20 @@ bool identity_sync_tick(struct identity_sync *sync)
 	return sync->must_restart && sync->settled_s > wait_s;
 }
 
-void identity_sync_add_problem(struct identity_sync *sync, struct problems *problems)
+bool identity_sync_describe_error(struct identity_sync *sync, char ret_text[IDENTITY_ERROR_BYTES])
 {
-	static const char remedy[] = "Fix that error before a switchover. kedge tries again while "
-				     "the members are connected.";
-	size_t step = 0;
+	const char *own;
 
+	ret_text[0] = 0;
 	pthread_mutex_lock(&sync->errors_lock);
-	while (step < STEP_COUNT && !sync->errors[step][0])
-		step++;
-	if (step < STEP_COUNT)
-		problems_report(problems, problem_of(PROBLEM_STATE_FILE_INVALID, remedy),
-				"The members may have different sync certificates or sites: %s.",
-				sync->errors[step]);
+	own = own_error(sync);
+	if (own[0] || sync->peer_error[0])
+		snprintf(ret_text, IDENTITY_ERROR_BYTES,
+			 "The members may have different sync certificates or sites, because of an "
+			 "error at %s member: %s.",
+			 own[0] ? "this" : "the other", own[0] ? own : sync->peer_error);
 	pthread_mutex_unlock(&sync->errors_lock);
+	return ret_text[0];
 }
 
 enum err identity_sync_new(const char *data_dir, struct identity_sync **ret_sync)
@@ -406,6 +488,7 @@ void identity_sync_free(struct identity_sync *sync)
 	if (!sync)
 		return;
 	identity_bundle_fini(&sync->agreed);
+	identity_bundle_fini(&sync->unstored);
 	pthread_mutex_destroy(&sync->errors_lock);
 	free(sync);
 }

@@ -15,16 +15,17 @@
  * A member restarts to use a new identity.  If it has clients, it first lets its peer restart and
  * catch up, because Kubernetes exits if outages in a row keep it from renewing a leader lease.
  *
- * Threads: the pair's, except for identity_sync_add_problem().
- * Errors: are logged and reported as a problem, and the exchange is repeated. */
+ * Threads: the pair's, except for identity_sync_describe_error().
+ * Errors: are logged and reported at both members, and the exchange is repeated. */
 #ifndef SHIM_APP_PAIR_IDENTITY_SYNC_H
 #define SHIM_APP_PAIR_IDENTITY_SYNC_H
 
 #include "shim/base/buffer.h"
 #include "shim/base/problem.h"
-#include "shim/output/problems.h"
 #include "shim/pair/election/election.h"
 #include "shim/pair/transport/transport.h"
+
+#define IDENTITY_ERROR_BYTES (PROBLEM_BYTES + 128)
 
 struct identity_sync;
 
@@ -40,7 +41,8 @@ void identity_sync_role(struct identity_sync *sync, enum pair_role role);
 enum err identity_sync_exclude_peer(struct identity_sync *sync, char problem[PROBLEM_BYTES]);
 /* Call it every second.  True: the process must hand over its role and restart. */
 bool identity_sync_tick(struct identity_sync *sync);
-void identity_sync_add_problem(struct identity_sync *sync, struct problems *problems);
+/* Whether either member cannot read or store its files.  The text is a sentence, or is empty. */
+bool identity_sync_describe_error(struct identity_sync *sync, char ret_text[IDENTITY_ERROR_BYTES]);
 /* For TRANSPORT_IDENTITY. */
 struct transport_receiver identity_sync_receiver(struct identity_sync *sync);
 

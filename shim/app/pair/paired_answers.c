@@ -51,7 +51,10 @@ static void put_promotion(const struct pair_call *call, struct out *out)
 static void put_switchover(const struct pair_call *call, struct out *out)
 {
 	const char *leader = call->request.before.role == PAIR_FOLLOWER ? "This" : "The other";
+	char warning[IDENTITY_ERROR_BYTES];
 
+	if (identity_sync_describe_error(call->program->identity, warning))
+		out_bytes(out, "warning", bytes_of_string(warning));
 	if (call->request.is_dry_run)
 		out_format(out, "text",
 			   DRY_RUN "%s member would become the leader. No write would be lost.",

@@ -47,6 +47,7 @@ const struct condition_kind condition_kinds[CONDITION_COUNT] = {
 	[CONDITION_WITNESS_AHEAD] = {"witness-ahead", PROBLEM_PAIR_FAILOVER_BLOCKED},
 	[CONDITION_SETTING_MISMATCH] = {"setting-mismatch", PROBLEM_PAIR_SETTING_MISMATCH},
 	[CONDITION_ADDRESS_MISSING] = {"address-missing", PROBLEM_PAIR_SETTING_MISMATCH},
+	[CONDITION_IDENTITY_ERROR] = {"identity-error", PROBLEM_STATE_FILE_INVALID},
 	[CONDITION_REPAIRING] = {"repairing", PROBLEM_DATA_DAMAGED},
 	[CONDITION_PEER_CORRUPT] = {"peer-corrupt", PROBLEM_PAIR_FAILOVER_BLOCKED},
 	[CONDITION_UNRECOGNIZED] = {"unrecognized", PROBLEM_PAIR_FAULT},
@@ -458,6 +459,11 @@ void pair_conditions(const struct pair_view *view, pair_condition_fn *fn, void *
 		    "The pair has a fault: %s.", status->problem);
 	add_witness(&list);
 	pair_setting_conditions(view, fn, context);
+	if (view->identity_error[0])
+		add(&list, CONDITION_IDENTITY_ERROR,
+		    "Fix that error before a switchover. kedge tries again while the members are"
+		    " connected.",
+		    "%s", view->identity_error);
 	add_incidents(&list);
 	add_kept_files(&list);
 }

@@ -8,6 +8,7 @@
 #ifndef SHIM_APP_PAIR_PAIRED_CONDITIONS_H
 #define SHIM_APP_PAIR_PAIRED_CONDITIONS_H
 
+#include "shim/app/pair/identity_sync.h"
 #include "shim/base/problem_table.h"
 #include "shim/pair/divergence/kept_files.h"
 #include "shim/pair/forward/pair_settings.h"
@@ -31,6 +32,7 @@ struct pair_view {
 	} kept[KEPT_KINDS];
 	int corrupt_count; /* of the databases that repairs have set aside */
 	char promotion_advice[PROMOTION_ADVICE_BYTES]; /* from hub_promotion_advise() */
+	char identity_error[IDENTITY_ERROR_BYTES];
 };
 
 enum condition_id {
@@ -59,6 +61,7 @@ enum condition_id {
 	CONDITION_WITNESS_AHEAD,
 	CONDITION_SETTING_MISMATCH,
 	CONDITION_ADDRESS_MISSING,
+	CONDITION_IDENTITY_ERROR,
 	CONDITION_REPAIRING,
 	CONDITION_PEER_CORRUPT,
 	CONDITION_UNRECOGNIZED,

@@ -104,6 +104,7 @@ static void view_init(struct pair_view *view, const struct program *program,
 				   .is_defragmenting = store_is_defragmenting(program->store)};
 	view->mismatch_count = paired_mismatches(program, view->mismatches);
 	hub_promotion_advise(program, status, view->promotion_advice);
+	identity_sync_describe_error(program->identity, view->identity_error);
 }
 
 struct pair_reporting {
@@ -159,7 +160,6 @@ void paired_report_problems(const struct program *program, struct problems *prob
 
 	pair_get_status(program->pair, &status);
 	collect(program, &status, &report);
-	identity_sync_add_problem(program->identity, problems);
 }
 
 /* Text shows each condition as `kedge status` shows a problem, and omits empty lists. */
