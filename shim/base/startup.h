@@ -14,8 +14,8 @@
 #ifndef SHIM_BASE_STARTUP_H
 #define SHIM_BASE_STARTUP_H
 
-/* Once, when the start is done.  Nothing under a debugger, whose breakpoints are in such pages;
- * probes (uprobes) that were set before are lost, later ones are not. */
+/* Call it after the start, and after the daily scan.  It does nothing under a debugger, whose
+ * breakpoints are in such pages.  Probes (uprobes) that were set before the call are lost. */
 void startup_give_back(void);
 
 #endif

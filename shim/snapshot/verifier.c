@@ -4,6 +4,7 @@
 #include "shim/base/clock.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/base/startup.h"
 #include "shim/base/ticker.h"
 #include "shim/snapshot/check.h"
 #include "shim/snapshot/page_scan.h"
@@ -148,6 +149,7 @@ static void end_pass(struct verifier *verifier, int64_t now_ns)
 		verifier->is_decayed || verifier->is_check_wanted
 			? 0
 			: clock_system.wall_ms(clock_system.context) / MS_PER_SECOND);
+	startup_give_back(); /* The code of the scan is not needed again until the next pass. */
 }
 
 static enum err count_bytes(void *context, const struct row *row)
