@@ -266,7 +266,9 @@ enum err identity_bundle_take(const char *data_dir, struct bytes bundle,
 	e = take(data_dir, bundle, expected, problem);
 	if (!e)
 		e = site_keys_load(folder, &now, problem);
-	*ret_is_another = !e && !is_same(&before, &now);
+	else /* The identity may have been stored before the error. */
+		(void)site_keys_load(folder, &now, unread);
+	*ret_is_another = (!e || now.count) && !is_same(&before, &now);
 	identity_fini(&before);
 	site_keys_fini(&now);
 	return e;

@@ -2,13 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """identity.py KEDGE [--long | SCENARIO...] : a running pair joins a hub, and its members restart in turn."""
 import pathlib
+import re
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import happens, require, soon  # noqa: E402
-from machines import TWIN, Ledger, Member, run_all, start_hub, status  # noqa: E402
-
-IDENTITY = "site.pem"
+from machines import TWIN, Ledger, run_all, start_hub, status  # noqa: E402
 
 
 def restarts(member):
@@ -49,31 +49,69 @@ def nobody_restarts(site):
     soon("the site connects", lambda: is_connected(site))
 
 
-def leader_cannot_store(site, then):
-    leader, follower = site.create()
+def identity(member):
+    path = member.directory / "sync/site.pem"
+    return path.read_text() if path.exists() else ""
+
+
+def site_name(member):
+    return re.search(r"^site: (\S+)", identity(member), re.MULTILINE)[1]
+
+
+def joined_pair(site):
     hub = start_hub(site)
-    ours, theirs = (member.directory / "sync" / IDENTITY for member in (leader, follower))
-    ours.parent.mkdir(mode=0o700, exist_ok=True)
-    obstacle = ours.with_name(IDENTITY + ".new")
+    leader, follower = site.create(witness=True)
+    hub.invite(leader)
+    soon("both have the first identity", lambda: identity(leader) == identity(follower))
+    return hub, leader, follower
+
+
+def rename(hub, member, name):
+    time.sleep(1)  # Certificates have whole seconds.
+    member.must("join", "--replace", hub.ask("site", "add", name)["token"])
+
+
+def both_become(site, name):
+    members = site.a, site.b
+    soon(f"both members are {name}", lambda: all(site_name(member) == name for member in members))
+    soon("the exchange ends", lambda: not any((member.directory / "sync/pair-joined").exists() for member in members))
+
+
+def leader_cannot_store(site, then):
+    hub, leader, follower = joined_pair(site)
+    obstacle = leader.directory / "sync/site.pem.new"
     obstacle.mkdir()
-    hub.invite(follower)
-    joined = theirs.read_text()
+    rename(hub, follower, "new")
     soon("the follower reports the leader's error", lambda: "identity-error" in follower.conditions())
-    if then == "restart":
-        ours.with_name("paused").touch()  # The files of a leader count only if it has some.
-        follower.stop()
-        follower.start()
-        site.in_sync()
-        require("the follower keeps the only copy", not happens(lambda: not theirs.exists(), 5))
-    if then == "newer":
-        other = Member(site, "other")
-        hub.invite(other, "other")
-        joined = (other.directory / "sync" / IDENTITY).rename(ours).read_text()
+    if then == "switchover":
+        site.lead(follower)
+    follower.stop()
+    follower.start()
+    require("the only copy remains", not happens(lambda: site_name(follower) != "new", 8))
     obstacle.rmdir()
-    soon("both have the identity", lambda: ours.exists() and ours.read_text() == theirs.read_text() == joined)
-    soon("the report ends", lambda: "identity-error" not in follower.conditions())
+    both_become(site, "new")
+
+
+def stopped_member_joins(site, last):
+    hub, leader, follower = joined_pair(site)
+    follower.stop()
+    rename(hub, follower, "follower")
+    if last == "leader":
+        rename(hub, leader, "leader")
+    follower.start()
+    both_become(site, last)
+
+
+def leader_became_a_hub(site):
+    leader, follower = site.create()
+    follower.stop()
+    start_hub(site).invite(follower)
+    leader.must("site", "add", "other", "--address", site.new_address())
+    follower.start()
+    soon("both have the CA", (follower.directory / "sync/ca.pem").exists)
 
 
 SHORT = ["operator_restarts:leader", "operator_restarts:follower"]
-LONG = ["nobody_restarts", "leader_cannot_store:repair", "leader_cannot_store:restart", "leader_cannot_store:newer"]
+LONG = ["nobody_restarts", "leader_cannot_store:restart", "leader_cannot_store:switchover",
+        "stopped_member_joins:follower", "stopped_member_joins:leader", "leader_became_a_hub"]
 sys.exit(run_all(globals(), LONG + SHORT if "--long" in sys.argv else sys.argv[2:] or SHORT))

@@ -5,8 +5,11 @@
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
 #include "shim/base/input.h"
+#include "shim/base/plain.h"
 #include "shim/base/small_file.h"
+#include "shim/pair/pair.h"
 #include "sync/enrol/file.h"
+#include "sync/enrol/pair_joined.h"
 #include "sync/host/join_call.h"
 
 #include <stdio.h>
@@ -90,6 +93,17 @@ enum err join_token_load(const struct invocation *call, struct token *token,
 	return e ? e : take_name(call, token, problem);
 }
 
+void join_protect_in_pair(const char *data_dir)
+{
+	char problem[ENROL_PROBLEM_BYTES];
+
+	if (pair_is_configured(data_dir) && pair_joined_mark(data_dir, problem))
+		plain_line(stderr,
+			   "kedge: warning: %s. Check that both members have the same "
+			   "sync/site.pem before you restart one",
+			   problem);
+}
+
 enum err join_token_use(const struct invocation *call, const struct token *token,
 			char problem[ENROL_PROBLEM_BYTES])
 {
@@ -105,6 +119,8 @@ enum err join_token_use(const struct invocation *call, const struct token *token
 					  .object = bytes_of_string(token->name),
 					  .result = e ? problem : NULL};
 
+	if (!e)
+		join_protect_in_pair(options.data_dir);
 	/* Months of retries would fill the file of pending entries, and displace the success. */
 	if (!e || !invocation_has(call, "--wait"))
 		audit_leave(options.data_dir, &entry);

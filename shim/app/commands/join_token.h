@@ -16,5 +16,7 @@ enum err join_token_load(const struct invocation *call, struct token *token,
 /* Calls enrol_join(), and leaves an audit entry. */
 enum err join_token_use(const struct invocation *call, const struct token *token,
 			char problem[ENROL_PROBLEM_BYTES]);
+/* Keeps the other member of a pair from undoing a change of the identity. */
+void join_protect_in_pair(const char *data_dir);
 
 #endif

@@ -49,6 +49,7 @@ static int move(const struct invocation *call)
 	audit_leave(data_dir, &entry);
 	if (e)
 		return verb_cannot(problem, "change the hub address");
+	join_protect_in_pair(data_dir);
 	if (call->format == OUTPUT_TEXT) {
 		printf("The hub address is now %s. Restart the server:\n", first);
 		verb_print_restart(&call->location);

@@ -3,6 +3,7 @@
 
 #include "shim/base/log.h"
 #include "sync/enrol/bundle_base.h"
+#include "sync/enrol/pair_joined.h"
 #include "sync/enrol/site_keys.h"
 
 #include <openssl/sha.h>
@@ -35,9 +36,6 @@ struct identity_sync {
 	enum pair_role role;
 	uint64_t session; /* in which `agreed` was exchanged; 0: none */
 	struct buffer agreed;
-	/* The follower's new identity, which this leader has failed to store.  Meanwhile, the
-	 * leader sends no files, because they would overwrite the only stored copy. */
-	struct buffer unstored;
 	uint64_t reads_keys_session; /* in which the peer last sent MESSAGE_READS_KEYS */
 	bool peer_leads;	     /* as of its latest message */
 	unsigned retry_s;	     /* until the exchange is repeated; 0: it need not be */
@@ -133,7 +131,7 @@ static void exchange_errors(struct identity_sync *sync)
 	if (session != sync->peer_error_session)
 		note_peer_error(sync, session, bytes_of_string(""));
 	/* The exchange is not repeated without the peer, so an error may be out of date. */
-	if (!session && !sync->unstored.size)
+	if (!session)
 		for (enum disk_step step = 0; step < STEP_COUNT; step++)
 			note_result(sync, step, ERR_OK, "");
 	if (session && session != sync->told_session &&
@@ -179,7 +177,7 @@ static void send_identity(struct identity_sync *sync)
 	bool is_known = session && session == sync->session, is_leader = leads(sync->role);
 	struct buffer bundle;
 
-	if (!session || sync->unstored.size || (!is_known && !is_leader) || !gather(sync, &bundle))
+	if (!session || (!is_known && !is_leader) || !gather(sync, &bundle))
 		return;
 	if ((is_known && is_agreed(sync, buffer_bytes(&bundle))) ||
 	    send_message(sync, MESSAGE_IDENTITY, buffer_bytes(&bundle))) {
@@ -250,40 +248,24 @@ static void confirm(struct identity_sync *sync, struct bytes leaders, bool was_m
 	identity_bundle_fini(&answer);
 }
 
-/* Whether `kedge join` or `kedge site add` has created an identity here since the last attempt. */
-static bool has_new_identity(const struct identity_sync *sync, struct bytes ours)
+/* Whether this member has joined a hub, and the peer must adopt that identity. */
+static bool has_joined(const struct identity_sync *sync, struct bytes ours, struct bytes theirs)
 {
-	const struct bytes before = buffer_bytes(&sync->agreed);
-
-	return !identity_bundle_same_file(before, ours, IDENTITY_FILE) ||
-	       !identity_bundle_same_file(before, ours, "ca.pem");
+	return (ours.size && !theirs.size) ||
+	       (!leads(sync->role) && pair_joined_is_marked(sync->data_dir) &&
+		pair_joined_wins(ours, theirs));
 }
 
-static void retry_unstored(struct identity_sync *sync)
+/* Ends the protection of a new identity if the peer has the same one. */
+static void settle_join(struct identity_sync *sync, struct bytes theirs)
 {
 	struct buffer ours;
-	bool is_superseded;
 
-	sync->retry_s = RETRY_S;
-	if (!gather(sync, &ours))
+	if (!pair_joined_is_marked(sync->data_dir) || !gather(sync, &ours))
 		return;
-	is_superseded = has_new_identity(sync, buffer_bytes(&ours));
+	if (identity_bundle_same_file(buffer_bytes(&ours), theirs, IDENTITY_FILE))
+		pair_joined_clear(sync->data_dir);
 	identity_bundle_fini(&ours);
-	if (is_superseded || store(sync, buffer_bytes(&sync->unstored), NULL))
-		identity_bundle_fini(&sync->unstored);
-	else if (gather(sync, &ours))
-		agree(sync, 0, &ours);
-}
-
-static void keep_unstored(struct identity_sync *sync, struct bytes theirs)
-{
-	char ignored[ENROL_PROBLEM_BYTES];
-
-	if (!leads(sync->role) || sync->peer_leads)
-		return;
-	sync->unstored = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
-	if (identity_bundle_check(theirs, ignored) || !buffer_append(&sync->unstored, theirs))
-		sync->retry_s = 0; /* A repeated exchange would overwrite the follower's files. */
 }
 
 static void receive_identity(struct identity_sync *sync, uint64_t session, struct bytes theirs)
@@ -291,16 +273,12 @@ static void receive_identity(struct identity_sync *sync, uint64_t session, struc
 	bool merges = sync->peer_leads && bundle_base_may_exist(sync->data_dir), is_stored;
 	struct buffer ours;
 
-	identity_bundle_fini(&sync->unstored);
 	/* Two leaders would swap their files, so they wait until one of them follows. */
 	if ((sync->peer_leads && leads(sync->role)) || !gather(sync, &ours)) {
 		sync->retry_s = RETRY_S;
-		keep_unstored(sync, theirs);
 		return;
 	}
-	/* This member joined a hub before the members connected, so the pair adopts its
-	 * identity. */
-	if (ours.size && !theirs.size) {
+	if (has_joined(sync, buffer_bytes(&ours), theirs)) {
 		send_message(sync, MESSAGE_IDENTITY, buffer_bytes(&ours));
 		agree(sync, session, &ours);
 		return;
@@ -310,8 +288,9 @@ static void receive_identity(struct identity_sync *sync, uint64_t session, struc
 	identity_bundle_fini(&ours);
 	if (!leads(sync->role)) /* the directory may be new */
 		identity_bundle_follow(sync->data_dir, true);
-	if (!is_stored)
-		keep_unstored(sync, theirs);
+	else if (!is_stored) /* The follower offers its identity again. */
+		sync->retry_s = 0;
+	settle_join(sync, theirs);
 	if (!gather(sync, &ours))
 		return;
 	agree(sync, session, &ours);
@@ -331,6 +310,7 @@ static void receive_confirmation(struct identity_sync *sync, struct bytes answer
 	    memcmp(hash, answer.data, sizeof(hash)) != 0)
 		return;
 	save_base(sync, sent);
+	settle_join(sync, sent);
 	if (answer.size == sizeof(hash))
 		note_result(sync, STEP_STORE, ERR_OK, "");
 	else if (store(sync, bytes_of(answer.data + sizeof(hash), answer.size - sizeof(hash)),
@@ -433,8 +413,8 @@ bool identity_sync_tick(struct identity_sync *sync)
 		else
 			send_message(sync, MESSAGE_REQUEST, bytes_of(NULL, 0));
 	}
-	if (sync->unstored.size && !sync->retry_s && leads(sync->role))
-		retry_unstored(sync);
+	if (!sync->retry_s && sync->role == PAIR_FOLLOWER && pair_joined_is_marked(sync->data_dir))
+		sync->retry_s = RETRY_S;
 	send_identity(sync);
 	mark_role(sync);
 	exchange_errors(sync);
@@ -488,7 +468,6 @@ void identity_sync_free(struct identity_sync *sync)
 	if (!sync)
 		return;
 	identity_bundle_fini(&sync->agreed);
-	identity_bundle_fini(&sync->unstored);
 	pthread_mutex_destroy(&sync->errors_lock);
 	free(sync);
 }

@@ -8,9 +8,10 @@
  *                bundle ------------->   if an operator ran `kedge join` at the follower
  *
  * A change at the leader is sent before a switchover completes.  If the identities differ when the
- * members connect, the leader's wins, unless the leader has none.  However, a former leader keeps
- * its unconfirmed changes (sync/enrol/bundle_base.h).  Only the follower merges, and the leader
- * takes the result only if its own files have not changed meanwhile.
+ * members connect, the leader's wins, unless the leader has none or the follower has just joined a
+ * hub (sync/enrol/pair_joined.h).  A former leader also keeps its unconfirmed changes
+ * (sync/enrol/bundle_base.h).  Only the follower merges, and the leader takes the result only if
+ * its own files have not changed meanwhile.
  *
  * A member restarts to use a new identity.  If it has clients, it first lets its peer restart and
  * catch up, because Kubernetes exits if outages in a row keep it from renewing a leader lease.
