@@ -42,12 +42,12 @@ static int64_t issued_s(struct bytes bundle)
 	return time_s;
 }
 
-bool pair_joined_wins(struct bytes ours, struct bytes leaders)
+bool pair_joined_wins(struct bytes ours, struct bytes leaders, bool is_leader_marked)
 {
 	int64_t ours_s = issued_s(ours);
 	struct bytes ca;
 
-	return ours_s && ours_s >= issued_s(leaders) &&
+	return ours_s && ours_s >= issued_s(leaders) + is_leader_marked &&
 	       !identity_bundle_same_file(ours, leaders, IDENTITY_FILE) &&
 	       !identity_bundle_find(leaders, "ca.pem", &ca);
 }

@@ -16,7 +16,7 @@ bool pair_joined_is_marked(const char *data_dir);
 /* After a failure, the mark remains until the next exchange. */
 void pair_joined_clear(const char *data_dir);
 /* Whether the bundle of a marked member must replace that of its leader.  It never replaces a hub,
- * or a certificate that was issued later. */
-bool pair_joined_wins(struct bytes ours, struct bytes leaders);
+ * or a certificate that was issued later.  A leader that is also marked wins a tie. */
+bool pair_joined_wins(struct bytes ours, struct bytes leaders, bool is_leader_marked);
 
 #endif

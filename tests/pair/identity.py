@@ -102,6 +102,17 @@ def stopped_member_joins(site, last):
     both_become(site, last)
 
 
+def hub_moves(site, where):
+    _, leader, follower = joined_pair(site)
+    both_become(site, site_name(leader))
+    follower.stop()
+    for member in [follower, leader] if where == "both" else [follower]:
+        address = site.new_address()
+        member.must("join", "--hub", address)
+    follower.start()
+    soon("both have the last address", lambda: address in identity(leader) and address in identity(follower))
+
+
 def leader_became_a_hub(site):
     leader, follower = site.create()
     follower.stop()
@@ -113,5 +124,6 @@ def leader_became_a_hub(site):
 
 SHORT = ["operator_restarts:leader", "operator_restarts:follower"]
 LONG = ["nobody_restarts", "leader_cannot_store:restart", "leader_cannot_store:switchover",
-        "stopped_member_joins:follower", "stopped_member_joins:leader", "leader_became_a_hub"]
+        "stopped_member_joins:follower", "stopped_member_joins:leader", "hub_moves:follower", "hub_moves:both",
+        "leader_became_a_hub"]
 sys.exit(run_all(globals(), LONG + SHORT if "--long" in sys.argv else sys.argv[2:] or SHORT))

@@ -18,6 +18,7 @@
 #define MESSAGE_LEADS 4 /* follows it if the sender leads */
 #define MESSAGE_STORED 5 /* the SHA-256 of the leader's bundle, and the merged one if it differs */
 #define MESSAGE_ERROR 6 /* why the sender cannot read or store its files; empty: it can again */
+#define MESSAGE_JOINED 7 /* follows MESSAGE_LEADS while the leader is marked (pair_joined.h) */
 
 #define RETRY_S 3
 
@@ -38,6 +39,7 @@ struct identity_sync {
 	struct buffer agreed;
 	uint64_t reads_keys_session; /* in which the peer last sent MESSAGE_READS_KEYS */
 	bool peer_leads;	     /* as of its latest message */
+	bool peer_has_joined;	     /* likewise */
 	unsigned retry_s;	     /* until the exchange is repeated; 0: it need not be */
 	bool is_peer_excluded;
 	bool must_restart; /* the stored identity differs from that of the running server */
@@ -102,6 +104,8 @@ static enum err send_message(struct identity_sync *sync, uint8_t kind, struct by
 
 	if (!e && leads(sync->role))
 		e = send_frame(sync, MESSAGE_LEADS, bytes_of(NULL, 0));
+	if (!e && leads(sync->role) && pair_joined_is_marked(sync->data_dir))
+		e = send_frame(sync, MESSAGE_JOINED, bytes_of(NULL, 0));
 	return e ? e : send_frame(sync, kind, bundle);
 }
 
@@ -253,7 +257,7 @@ static bool has_joined(const struct identity_sync *sync, struct bytes ours, stru
 {
 	return (ours.size && !theirs.size) ||
 	       (!leads(sync->role) && pair_joined_is_marked(sync->data_dir) &&
-		pair_joined_wins(ours, theirs));
+		pair_joined_wins(ours, theirs, sync->peer_has_joined));
 }
 
 /* Ends the protection of a new identity if the peer has the same one. */
@@ -323,15 +327,17 @@ static void receive(struct identity_sync *sync, uint64_t session, struct bytes b
 {
 	if (bytes.size == 1 && bytes.data[0] == MESSAGE_READS_KEYS) {
 		sync->reads_keys_session = session;
-		sync->peer_leads = false;
+		sync->peer_leads = sync->peer_has_joined = false;
 	} else if (sync->reads_keys_session != session) { /* a release before 0.6.0 */
-		sync->peer_leads = false;
+		sync->peer_leads = sync->peer_has_joined = false;
 		save_base(sync, bytes_of(NULL, 0));
 		if (leads(sync->role)) /* That follower takes this member's files as they are. */
 			note_result(sync, STEP_STORE, ERR_OK, "");
 	}
 	if (bytes.size == 1 && bytes.data[0] == MESSAGE_LEADS) {
 		sync->peer_leads = true;
+	} else if (bytes.size == 1 && bytes.data[0] == MESSAGE_JOINED) {
+		sync->peer_has_joined = true;
 	} else if (bytes.size && bytes.data[0] == MESSAGE_STORED && leads(sync->role)) {
 		receive_confirmation(sync, bytes_of(bytes.data + 1, bytes.size - 1));
 	} else if (bytes.size == 1 && bytes.data[0] == MESSAGE_REQUEST && leads(sync->role)) {
