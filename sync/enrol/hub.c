@@ -101,6 +101,10 @@ enum err hub_load_own(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_P
 	struct pair own = {0};
 	enum err e = pair_load(hub->folder, OWN_FILE, &own, problem);
 
+	if (e == ERR_DAMAGED) { /* Sites trust the CA, which can issue a new certificate. */
+		problem[0] = 0;
+		e = ERR_OK;
+	}
 	if (e)
 		return e;
 	/* One by another CA came with a backup. */

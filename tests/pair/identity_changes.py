@@ -149,6 +149,16 @@ def follower_is_damaged(site):
     both_list(site, "kept")
 
 
+def starts_with_bad_file(site, name):
+    a, b = hub_pair(site)
+    b.stop()
+    (b.directory / "sync" / name).write_bytes(bytes(100))
+    b.start()
+    both_have(site, name, read(a, name))
+    site.lead(b)
+    b.must("site", "add", "new")
+
+
 def leader_gets_an_old_list(site):
     a, b = hub_pair(site)
     old = read(a, "sites.txt")
@@ -211,5 +221,5 @@ def site_renewed_alone(site):
 SHORT = ["failover", "follower_cannot_store:leads", "follower_is_damaged", "commands_wait"]
 LONG = ["both_led:one", "both_led:two", "site_renewed_alone", "follower_cannot_store:follows",
         "leader_gets_an_old_list", "both_changed_a_site", "leader_leaves", "rotation_waits:failover",
-        "rotation_waits:repair", "role_not_stored"]
+        "rotation_waits:repair", "role_not_stored", "starts_with_bad_file:ca.pem", "starts_with_bad_file:sites.txt"]
 sys.exit(run_all(globals(), LONG + SHORT if "--long" in sys.argv else sys.argv[2:] or SHORT))

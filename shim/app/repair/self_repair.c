@@ -139,7 +139,8 @@ int self_repair_run(struct program *program, int status)
 		status = recover_pair(program);
 	else if (is_member(program->config.data_dir))
 		status = paired_repair(program, status);
-	else if (status == EXIT_DAMAGED || atomic_load(&program->repairs))
+	else if ((status == EXIT_DAMAGED && !program->has_bad_sync_file) ||
+		 atomic_load(&program->repairs))
 		status = repair_alone(program, status);
 	if (status == EXIT_DAMAGED && is_readable_again(program)) {
 		log_warn("the disk returned a read error, but the database is intact. kedge only "

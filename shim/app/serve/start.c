@@ -112,6 +112,16 @@ static enum err check_replicated_put(struct apply *apply, struct bytes key, stru
 	return e ? e : claim_guard_check(apply, key, value);
 }
 
+/* Corruption in the database is counted as a fault, unlike that in a certificate or a list. */
+static enum err open_sync_data(struct program *program)
+{
+	unsigned faults = fault_count(ERR_DAMAGED);
+	enum err e = sync_daemon_open(program->sync, program->store, program->problem);
+
+	program->has_bad_sync_file = e == ERR_DAMAGED && faults == fault_count(ERR_DAMAGED);
+	return e;
+}
+
 static bool open_store(struct program *program)
 {
 	struct store_config config = {
@@ -153,7 +163,7 @@ static bool open_store(struct program *program)
 	if (!e)
 		e = hub_new(program->store, &program->hub);
 	if (!e && program->sync)
-		e = sync_daemon_open(program->sync, program->store, program->problem);
+		e = open_sync_data(program);
 	if (!e)
 		e = pair_link(program->pair, program->store, program->problem);
 	if (!e)

@@ -193,6 +193,8 @@ def file_fault(site, kind, name, fault, when):
         happens(setting.is_healthy, 10)
         if name == "pair/state" and fault != "read-only":
             require("the member does not start, and doctor says why", victim.process.wait(60) and doctor_errors(victim))
+        if name == "sync/hub.pem" and fault != "read-only":
+            eventually("the hub issues a new certificate for itself", setting.is_healthy)
         if name == "sync/sites.txt" and fault == "missing":
             eventually("the hub itself reports the loss", lambda: not is_healthy(victim))
     if not happens(lambda: not setting.is_healthy(), NOTICE_S if when == "running" else 12):
@@ -535,7 +537,8 @@ QUICK = """problem_reaches_the_hub first_address_is_silent:hub idle_checks_write
     etcd_is_not_compacted hub_compacts:off wrong_clock:past wrong_clock:back wrong_clock:future no_inodes
     kept_files_grow missing_control_socket full_disk:running full_disk:reboot quota_alarm_stays
     deleted_keys_are_forgotten first_address_is_silent:witness first_address_is_silent:etcd former_leader
-    first_report_of_new_leader""".split()
+    first_report_of_new_leader file_fault:hub:sync/ca.pem:zeroed:stopped
+    file_fault:hub:sync/hub.pem:zeroed:stopped""".split()
 
 
 def every_file_fault():
