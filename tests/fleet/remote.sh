@@ -206,11 +206,18 @@ case_servers() {
 	as vera status shop --wait --timeout 600s >"$work/waiter" 2>&1 &
 	waiter=$!
 	check "a viewer waits" eventually test -s "$work/waiter"
+	# The viewer loses its role for a moment, as it does at an API server that has just started.
+	fleet delete clusterrolebinding viewers >/dev/null
+	check "the viewer is refused" eventually is_denied vera status shop
+	sleep 3
+	fleet create clusterrolebinding viewers --clusterrole viewers --group viewers >/dev/null
 	fleet_serve_stop
 	check "the remaining server approves" as ann approve shop --context second
 	end_process "$work/second/kedge.pid" KILL
 	fleet_serve_start
-	check "--wait outlasts the restart" wait $waiter
+	wait $waiter
+	other=$?
+	check "--wait outlasts the restart: $(tail -n 1 "$work/waiter")" test $other = 0
 }
 
 case_downgrade() {

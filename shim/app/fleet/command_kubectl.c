@@ -125,6 +125,9 @@ static bool is_refused(const struct kubectl_run *run)
 
 static bool may_repeat(const struct kubectl_run *run, bool is_waiting)
 {
+	/* A restarted API server forbids every request until it has loaded its roles. */
+	if (is_waiting && has_reason(run, "Forbidden"))
+		return true;
 	if (run->answer || is_refused(run))
 		return false;
 	return is_waiting || has_reason(run, "NotFound") || has_reason(run, "TooManyRequests") ||
