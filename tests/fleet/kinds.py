@@ -208,6 +208,11 @@ class Comparison:
             for side in self.found, self.expected:
                 if "generation" in sample.exceptions and sample.key in side:
                     side[sample.key] = re.sub(r"  generation: \d+\n", "", side[sample.key])
+                if "bookkeeping" in sample.exceptions and sample.key in side:
+                    item = yaml.safe_load(side[sample.key])
+                    item["metadata"].pop("managedFields")
+                    item["metadata"]["annotations"].pop("kubectl.kubernetes.io/last-applied-configuration")
+                    side[sample.key] = yaml.safe_dump(item, width=200)
         return self.found != self.expected
 
     def compare(self, step):

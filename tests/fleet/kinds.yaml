@@ -8,6 +8,7 @@
 #   never-updated  the site writes a binding into the spec
 #   never-deleted  deleting the object would delete data or other objects
 #   generation     delivery raises the generation with each change of content, and the API server never does
+#   bookkeeping    an existing Namespace keeps its field managers and kubectl's annotation
 
 # The kinds that the sync rules do not send to sites need no sample. kinds.py checks the rule.
 left_out:
@@ -41,7 +42,7 @@ fragments:
 samples:
   # --- configuration ---
   - object: {apiVersion: v1, kind: Namespace, metadata: {name: sample-other}}
-    exceptions: [never-deleted]
+    exceptions: [never-deleted, bookkeeping]
   - object: {apiVersion: v1, kind: ConfigMap, data: {a: "1", b: "1"}, binaryData: {c: AAEC}}
     update: {data: {a: "2", b: null, d: ""}, binaryData: null}
   - object: {apiVersion: v1, kind: ConfigMap, metadata: {name: sample-immutable}, immutable: true, data: {a: "1"}}
