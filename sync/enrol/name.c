@@ -65,7 +65,7 @@ static bool is_v6(struct bytes text)
 	char copy[INET6_ADDRSTRLEN];
 	uint8_t address[16];
 
-	if (text.size >= sizeof(copy))
+	if (text.size >= sizeof(copy) || memchr(text.data, 0, text.size))
 		return false;
 	memcpy(copy, text.data, text.size);
 	copy[text.size] = 0;
