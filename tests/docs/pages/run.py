@@ -85,7 +85,7 @@ class Walk:
     def execute(self, command: Command, step: Step, machine: str, text: str) -> bool:
         wanted = int(step.get("status") or 0)
         says = step.get("says")
-        shown = "\n".join(command.rest.splitlines()[1:]).strip()
+        shown = "\n".join(command.rest.splitlines()[1:]).partition("\n$ ")[0].strip()
         given = self.on(machine, step.get("typed"), PATIENCE_S)[1] if step.has("typed") else ""
         if step.has("into"):
             text = f"{{ {text}\n}} >{step.get('into')}"

@@ -9,7 +9,7 @@ A command without an entry runs as it is printed, and must exit with status 0 wi
         first COMMAND     set up what the page takes for granted; "@hub COMMAND" runs on the second machine
         then COMMAND      must succeed afterwards, within 20 s
         says TEXT         a regular expression for the output
-        as shown          the output must equal the rest of the page's block
+        as shown          the output must equal what the page's block shows before its next command
         until so          repeat the command for up to 20 s, until its output matches
         within N          allow N seconds instead of 20, also for each "first" and "then"
         status N          the expected exit status
