@@ -294,6 +294,21 @@ bool identity_bundle_is_following(const char *data_dir)
 	return file_exists(data_dir, NOTE_FILE);
 }
 
+enum err identity_bundle_check_leads(const char *data_dir, char problem[ENROL_PROBLEM_BYTES])
+{
+	char folder[PATH_BYTES];
+
+	if (!identity_bundle_is_following(data_dir))
+		return ERR_OK;
+	/* A server cannot record its new role in such a directory. */
+	if (faccessat(AT_FDCWD, folder_of(data_dir, folder), W_OK, AT_EACCESS))
+		return problem_say(problem, ERR_MALFORMED, "%.300s is not writable: %s", folder,
+				   strerror(errno));
+	return problem_say(problem, ERR_MALFORMED,
+			   "this member is the follower of its pair. Run the command on the "
+			   "leader, or run `kedge pair switchover` first");
+}
+
 void identity_bundle_fini(struct buffer *bundle)
 {
 	secret_fini(bundle);

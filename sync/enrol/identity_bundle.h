@@ -41,6 +41,8 @@ bool identity_bundle_same_file(struct bytes a, struct bytes b, const char *name)
 /* Records whether this member follows.  A follower's changes to the list of sites would be lost. */
 void identity_bundle_follow(const char *data_dir, bool follows);
 bool identity_bundle_is_following(const char *data_dir);
+/* Fails at a follower, with a message for the user of a command. */
+enum err identity_bundle_check_leads(const char *data_dir, char problem[ENROL_PROBLEM_BYTES]);
 void identity_bundle_fini(struct buffer *bundle); /* also erases the keys */
 
 #endif

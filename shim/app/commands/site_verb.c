@@ -11,7 +11,6 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/pair/pair.h"
-#include "sync/enrol/file.h"
 #include "sync/enrol/hub.h"
 #include "sync/enrol/identity_bundle.h"
 #include "sync/enrol/list.h"
@@ -19,8 +18,6 @@
 #include "sync/enrol/rotation.h"
 #include "sync/enrol/shared_list.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,7 +54,6 @@ static const char *namespaces_of(const struct invocation *call)
 static enum err open_hub(struct site_task *task)
 {
 	const char *data_dir = task->call->location.data_dir;
-	char folder[PATH_BYTES];
 
 	if (strcmp(task->call->command, "site add") != 0 && !enrol_hub_exists(data_dir))
 		snprintf(task->problem, ENROL_PROBLEM_BYTES,
@@ -65,17 +61,7 @@ static enum err open_hub(struct site_task *task)
 			 "or"
 			 " create a hub with `kedge site add NAME --address HOST:PORT`",
 			 data_dir);
-	else if (identity_bundle_is_following(data_dir) &&
-		 faccessat(AT_FDCWD, folder_of(data_dir, folder), W_OK, AT_EACCESS))
-		/* The server cannot record a new role there either. */
-		snprintf(task->problem, ENROL_PROBLEM_BYTES, "%.300s is not writable: %s", folder,
-			 strerror(errno));
-	else if (identity_bundle_is_following(data_dir))
-		snprintf(
-			task->problem, ENROL_PROBLEM_BYTES,
-			"this member is the follower of its pair. Run the command on the leader, or"
-			" run `kedge pair switchover` first");
-	else
+	else if (!identity_bundle_check_leads(data_dir, task->problem))
 		return enrol_hub_open(data_dir, wall_s(), &task->hub, task->problem);
 	return ERR_MALFORMED;
 }
