@@ -122,6 +122,7 @@ def role_not_stored(site):
 
 def commands_wait(site):
     a, b, _ = hub_pair_with_site(site)
+    require("the follower refuses a change", "on the leader" in b.command("site", "add", "new").stderr)
     for command in "pause", "resume":
         a.must(command, "--site", "shop")
         require(f"the follower knows of the {command}",
