@@ -416,6 +416,8 @@ outputs:
         kedge pair promote --site: >-
           `machine`, `revision`, `may-lose`, and `promotion` with `id`, `machine`, `requested`, `expires`, `phase`,
           `reason` and `says`. `kedge doctor --site` has `promotion` too.
+        kedge pair switchover: >-
+          `warning`, if the members may have different sync certificates or sites
         kedge pair acknowledge: >-
           `acknowledged`, the number of incidents
         kedge pair leave: >-
