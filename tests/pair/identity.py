@@ -100,6 +100,8 @@ def stopped_member_joins(site, last):
         rename(hub, leader, "leader")
     follower.start()
     both_become(site, last)
+    require("a join that is replaced causes a warning, and no other does",
+            ("has replaced the result" in follower.log.read_text()) == (last == "leader"))
 
 
 def hub_moves(site, where):

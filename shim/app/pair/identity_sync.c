@@ -272,6 +272,19 @@ static void settle_join(struct identity_sync *sync, struct bytes theirs)
 	identity_bundle_fini(&ours);
 }
 
+static void warn_of_replaced_join(struct identity_sync *sync, struct bytes before)
+{
+	struct buffer after;
+
+	if (!pair_joined_is_marked(sync->data_dir) || !gather(sync, &after))
+		return;
+	if (!identity_bundle_same_file(before, buffer_bytes(&after), IDENTITY_FILE))
+		log_warn("pair: both members changed their sync identity, and the other member's "
+			 "change has replaced the result of `kedge join` here; `kedge status` "
+			 "shows the site and the hub that are now in use");
+	identity_bundle_fini(&after);
+}
+
 static void receive_identity(struct identity_sync *sync, uint64_t session, struct bytes theirs)
 {
 	bool merges = sync->peer_leads && bundle_base_may_exist(sync->data_dir), is_stored;
@@ -289,6 +302,8 @@ static void receive_identity(struct identity_sync *sync, uint64_t session, struc
 	}
 	is_stored = merges ? store_merged(sync, buffer_bytes(&ours), theirs)
 			   : store(sync, theirs, NULL);
+	if (is_stored)
+		warn_of_replaced_join(sync, buffer_bytes(&ours));
 	identity_bundle_fini(&ours);
 	if (!leads(sync->role)) /* the directory may be new */
 		identity_bundle_follow(sync->data_dir, true);
