@@ -49,6 +49,7 @@ await "it connects to the hub" hub_in_sync spare
 await "the application answers at the virtual IP" serves "$VIRTUAL_IP:30100"
 
 echo 198.51.100.77 >"${work:?}/machines/a/address"
+rm -f "$work/machines/a/dhcp" # Only the shop has a DHCP server.
 verify "the old machine starts in a workshop" boot a || return
 await "its status says that it was replaced" shows "another one has replaced it" on a kedge pair status
 await "somebody promotes it anyway" on a kedge pair promote --force || return
