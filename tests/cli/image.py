@@ -106,8 +106,9 @@ def used_machines_are_refused(site):
     image.refuses("is a hub", "--discard-data")
     shutil.rmtree(image.directory / "sync")
     time.sleep(2)
+    image.write("var/lib/kedge-setup/k3s-token", "")  # kedge saves it when k3s has started.
     for name, text, words in [("var/lib/rancher/k3s/server/token", "", "k3s has already started"),
-                              ("var/lib/kedge-setup/token", "", "secrets of a pair"),
+                              ("var/lib/kedge-setup/k3s-token", "", "secrets of a pair or of k3s"),
                               ("etc/kedge/join-token", token[:-9], "incomplete"),
                               ("etc/kedge/join-token", token, "expired")]:
         path = image.write(name, text)

@@ -78,14 +78,15 @@ enum err image_check_machine(const struct config *config, char problem[PROBLEM_B
 	if (file_exists(config->data_dir, PAIR_DIRECTORY "/state"))
 		return problem_say(problem, ERR_MALFORMED,
 				   "this machine is a member of a pair" START_AGAIN);
-	if (has_match(SETUP_SECRETS_DIR "/{*,.[!.]*}"))
-		return problem_say(problem, ERR_MALFORMED,
-				   SETUP_SECRETS_DIR " contains the secrets of a pair" START_AGAIN);
 	if (enrol_hub_exists(config->data_dir))
 		return problem_say(
 			problem, ERR_MALFORMED,
 			"this machine is a hub. Run the command in the image of the sites");
 	e = check_k3s(problem);
+	if (!e && has_match(SETUP_SECRETS_DIR "/{*,.[!.]*}"))
+		return problem_say(problem, ERR_MALFORMED,
+				   "%s contains the secrets of a pair or of k3s" START_AGAIN,
+				   SETUP_SECRETS_DIR);
 	return e ? e : check_token(problem);
 }
 
