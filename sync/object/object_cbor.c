@@ -33,13 +33,20 @@ static json_t *take_array(struct object_decoder *decoder, struct wire *wire, uin
 	return array;
 }
 
+/* The JSON parser refuses a NUL in a name, so it could not read an edit of such an object. */
+static bool take_name(struct wire *wire, struct bytes *ret_name)
+{
+	return take_string(wire, ret_name) &&
+	       !(ret_name->size && memchr(ret_name->data, 0, ret_name->size));
+}
+
 static json_t *take_map(struct object_decoder *decoder, struct wire *wire, uint64_t count)
 {
 	json_t *object = json_object();
 	struct bytes name;
 
 	for (; object && count; count--)
-		if (!take_string(wire, &name) ||
+		if (!take_name(wire, &name) ||
 		    json_object_setn_new(object, name.size ? (const char *)name.data : "",
 					 name.size, take_value(decoder, wire))) {
 			json_decref(object);
