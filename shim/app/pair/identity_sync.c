@@ -280,7 +280,7 @@ static void warn_of_replaced_join(struct identity_sync *sync, struct bytes befor
 		return;
 	if (!identity_bundle_same_file(before, buffer_bytes(&after), IDENTITY_FILE))
 		log_warn("pair: both members changed their sync identity, and the other member's "
-			 "change has replaced the result of `kedge join` here; `kedge status` "
+			 "change has replaced the result of the join here; `kedge status` "
 			 "shows the site and the hub that are now in use");
 	identity_bundle_fini(&after);
 }
