@@ -71,6 +71,8 @@ part database_rollback tests/cli/set_back.sh
 part light_writes tests/cli/light_writes.sh
 part lock_cleanup tests/cli/locks.sh
 part reference tests/docs/reference/run.py --check
+part code_tour_functions tests/docs/pages/first_day.py --functions
+part bench_verdicts tests/bench/test_report.py
 part promise_table tests/docs/promises/check.py
 part site_resource deploy/man/site_resource.py --check
 part systemd_service tests/cli/service.py

@@ -53,7 +53,6 @@ for ((i = 0; i < 100; i++)); do
 	sleep 0.1
 done
 
-check "the verdicts of a run" tests/bench/test_report.py
 check create load create port="$port" conns=4
 check fill load fill port="$port" batch=100
 for workload in put get update keepalive; do

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""first_day.py : follows the code tour in a copy of this tree, including its build directory.
+"""first_day.py [--functions] : follows the code tour in a copy of this tree, including its build directory.
 
 Each function that the tour names must be in the file that it names. The flag, the RPC and the command of its exercises
-must compile and work, and the test of the RPC must pass.
+must compile and work, and the test of the RPC must pass. --functions omits the exercises, which need a build.
 """
 import re
 import subprocess
@@ -116,9 +116,7 @@ def ask(folder: str) -> tuple[str, str]:
             server.terminate()
 
 
-def main() -> int:
-    page = Path(PAGE).read_text(encoding="utf-8")
-    look_up_functions(page)
+def do_exercises(page: str) -> None:
     flag, rpc, test, command = re.findall(r"^```c\n(.*?)^```", page, re.MULTILINE | re.DOTALL)[:4]
     with tempfile.TemporaryDirectory(prefix="kedge-first-day-") as folder:
         subprocess.run(["cp", "-a", "--reflink=auto", ".", folder], check=True)
@@ -134,6 +132,13 @@ def main() -> int:
         ok("command and RPC answer", said == ("leases: 0", "{}"), str(said))
         tested = tree.make("unit", "TEST=rpc/test_services")
         ok("the test of the RPC passes", tested.returncode == 0, tested.stdout[-3000:])
+
+
+def main() -> int:
+    page = Path(PAGE).read_text(encoding="utf-8")
+    look_up_functions(page)
+    if sys.argv[1:] != ["--functions"]:
+        do_exercises(page)
     print(f"{passed} passed, {failed} failed")
     return 1 if failed else 0
 
