@@ -180,6 +180,7 @@ struct member {
 	int64_t stored;		      /* the newest revision on its disk */
 	int64_t observed;	      /* its log has been checked up to this revision */
 	bool has[BOXES_WRITES_MAX];   /* by number: the writes in its history */
+	bool installs_copy;	      /* its next start opens a copy of the peer's database */
 	bool turn_due, look_due, asks;
 	enum pair_role role; /* as clients see it */
 	bool is_degraded;    /* in its stored facts */

@@ -129,6 +129,18 @@ static enum err have(void *context, const struct log_row *row)
 	return ERR_OK;
 }
 
+/* A copy continues the peer's history, but its log no longer shows the compacted part.  The member
+ * may be promoted before check_in_sync() records that history. */
+static void inherit_compacted(struct member *member)
+{
+	const struct boxes *world = member->world;
+	const struct member *peer = world->members[!member->number];
+
+	for (size_t i = 0; i < world->acked_count; i++)
+		if (world->acked[i].revision <= store_compacted(member->store))
+			member->has[world->acked[i].number] |= peer->has[world->acked[i].number];
+}
+
 void check_start(struct member *member)
 {
 	struct log_op op = {
@@ -139,6 +151,9 @@ void check_start(struct member *member)
 		;
 	if (member->world->has_restores && store_compacted(member->store) > 0)
 		see_live(member, store_compacted(member->store));
+	if (member->installs_copy && !member->world->has_restores)
+		inherit_compacted(member);
+	member->installs_copy = false;
 }
 
 /* The log ends before the deferred revisions.  Each of them is a single put. */

@@ -120,8 +120,10 @@ static void on_restart(void *context, const char *why)
 	struct member *member = context;
 
 	member_trace(member, "begins anew: %s", why);
-	if (strstr(why, "the leader's copy"))
+	if (strstr(why, "the leader's copy")) {
 		boxes_count(member->world, BOXES_COPIES);
+		member->installs_copy = true;
+	}
 	boxes_count(member->world, BOXES_RESTARTS);
 	member->must_end = member->restarts = true;
 }
