@@ -15,8 +15,8 @@ first_broken() {
 
 # must_fail MISTAKE SEEDS [FLAG...]
 #
-# A seed that fails without the mistake, or in which the process dies of an assertion or the simulator cannot go
-# on, proves nothing.
+# A seed in which the process dies of an assertion or the simulator cannot go on proves nothing. A seed that fails
+# without the mistake has found a fault.
 must_fail() {
 	local word=$1 within=$(($2 * factor)) seed=1 line
 	shift 2
@@ -24,7 +24,12 @@ must_fail() {
 		line=$(first_broken "$seed" $((within - seed + 1)) --mistake "$word" "$@")
 		[[ $line =~ ^seed\ ([0-9]+) ]] || break
 		seed=$((BASH_REMATCH[1] + 1))
-		[[ $line =~ invariant\ (crash|host)\  || -n $(first_broken $((seed - 1)) 1 "$@") ]] && continue
+		[[ $line =~ invariant\ (crash|host)\  ]] && continue
+		if first_broken $((seed - 1)) 1 "$@"; then
+			echo "$word: that seed fails without the mistake, too"
+			failed=$((failed + 1))
+			continue
+		fi
 		echo "$word: found after $((seed - 1)) seeds ($within allowed): ${line#*: }"
 		passed=$((passed + 1))
 		return
