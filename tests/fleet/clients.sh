@@ -21,7 +21,7 @@ is_absent() { prints '' site get "$1" --ignore-not-found -o name; }
 approve() { "$kedge" fleet approve "$app"; }
 
 site_keys() {
-	"$ETCD_BIN/etcdctl" --endpoints "$(endpoint_of "$work/berlin")" get --prefix /registry/ --keys-only
+	ETCDCTL_ENDPOINTS=$(endpoint_of "$work/berlin") "$ETCD_BIN/etcdctl" get --prefix /registry/ --keys-only
 }
 
 # The second stage holds each rollout after the site has become ready, until the test approves it.
