@@ -78,7 +78,8 @@ void ask_pump(struct engine *engine)
 
 		for (int group = 0; peer->is_ready && group < GROUPS; group++) {
 			if (peer->pulls[group].wanted && !peer->pulls[group].pending &&
-			    !stage_waits_for_room(peer, group)) {
+			    !stage_waits_for_room(peer, group) &&
+			    engine_now(engine) >= peer->pulls[group].resync_due_ms) {
 				start(peer, group);
 				return;
 			}

@@ -6,6 +6,10 @@
 #include "shim/base/grow.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
+
+#define PAUSE_MS_MIN 250
+#define PAUSE_MS_MAX 30000
 
 bool ask_is_for(const struct engine *engine, const struct engine_peer *peer)
 {
@@ -57,11 +61,23 @@ void ask_end(struct engine *engine)
 	free(asking);
 }
 
+/* The cause may last, as a full disk does, and each attempt costs traffic and a scan of all keys at
+ * both sides. */
+static void delay_next_attempt(const struct asking *asking)
+{
+	struct pull *pull = &asking->peer->pulls[asking->group];
+
+	pull->resync_pause_ms = MIN(MAX(2 * pull->resync_pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX);
+	pull->resync_due_ms = engine_now(asking->engine) + pull->resync_pause_ms;
+}
+
 /* Ends the comparison, which later starts again from the beginning.  A fault ends the engine. */
 void asking_abort(struct engine *engine, enum err e)
 {
 	if (e && err_is_fault(e))
 		engine_die(engine, e);
+	else if (engine->asking && engine->asking->peer)
+		delay_next_attempt(engine->asking);
 	ask_end(engine);
 }
 

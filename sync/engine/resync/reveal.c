@@ -301,7 +301,7 @@ static void commit_done(struct job *job, enum err e)
 		asking->is_ending = false;
 		asking_go_on(asking);
 	} else if (e && asking) {
-		ask_end(engine);
+		asking_abort(engine, e);
 	} else if (!e && (e = revealing_ended(reveal, asking))) {
 		engine_die(engine, e);
 	}

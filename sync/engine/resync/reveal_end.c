@@ -171,6 +171,7 @@ static void resume_windows(const struct revealing *reveal, struct engine_peer *p
 	if (peer->nonce == engine->reconnects.nonce)
 		engine->reconnects.needs_resync[group] = false;
 	pull->is_periodic = false;
+	pull->resync_pause_ms = 0;
 	pull->wanted = !pull->on && (!cursor || cursor < pull->barrier);
 	peer->compared_ms = engine_now(engine);
 	if (pull->on || pull->wanted)

@@ -315,6 +315,46 @@ static void test_a_resync_leaves_clients_room_in_the_quota(void **state)
 	rig_free(&rig);
 }
 
+static void pass_seconds(int seconds)
+{
+	for (int i = 0; i < seconds; i++) {
+		rig.now_ms += 1000;
+		engine_tick(sender->engine);
+		engine_tick(receiver->engine);
+		for (int steps = 0; rig_step(&rig); steps++)
+			assert_in_range(steps, 0, 1000);
+	}
+}
+
+static void test_a_resync_that_keeps_failing_is_repeated_slowly(void **state)
+{
+	enum { REFUSED_PAGE, MALFORMED_PAGE, REFUSED_REVEAL, CAUSES };
+
+	(void)state;
+	for (int cause = 0; cause < CAUSES; cause++) {
+		const struct engine_peer *peer;
+
+		begin(false, 0, KEYS);
+		pages_allowed = SIZE_MAX;
+		rig.is_slow = true; /* The loop below then ends before the reveal begins. */
+		rig_connect(&rig, 0, 1);
+		while (fetched < (cause == REFUSED_REVEAL ? KEYS : 1))
+			assert_true(rig_step(&rig));
+		peer = receiver->engine->asking->peer;
+		damages_pages = cause == MALFORMED_PAGE;
+		receiver->refused = damages_pages ? 0 : UINT32_MAX;
+		pass_seconds(300);
+		assert_int_equal(count_shown(), 0);
+		assert_int_equal(rig_count_staged(receiver) == KEYS, cause == REFUSED_REVEAL);
+		assert_in_range(peer->status.sessions, 10, 20 * GROUPS);
+		damages_pages = false;
+		receiver->refused = 0;
+		pass_seconds(31);
+		assert_int_equal(count_shown(), KEYS);
+		rig_free(&rig);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -327,6 +367,7 @@ int main(void)
 		cmocka_unit_test(test_a_malformed_state_is_not_staged),
 		cmocka_unit_test(test_the_stage_of_a_replaced_machine_expires),
 		cmocka_unit_test(test_a_resync_leaves_clients_room_in_the_quota),
+		cmocka_unit_test(test_a_resync_that_keeps_failing_is_repeated_slowly),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
