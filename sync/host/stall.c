@@ -18,7 +18,8 @@ static const struct {
 					  "hub and the site give the reason."},
 	[STALL_STORE_FULL] = {"store-full",
 			      "This server cannot store incoming changes: its database, disk or "
-			      "etcd is full. Free space and disarm the NOSPACE alarm."},
+			      "etcd is full. Free space or raise --quota-backend-bytes, and "
+			      "disarm any NOSPACE alarm."},
 	[STALL_STORE_DENIES] = {"permission-denied",
 				"etcd denies the writes of this hub. Grant its role read and write "
 				"access to the range /sites to /sitet."},

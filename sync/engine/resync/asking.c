@@ -48,8 +48,9 @@ void ask_end(struct engine *engine)
 	engine->asking = NULL;
 	if (!asking)
 		return;
-	if (asking->done && !asking->is_over)
-		engine_notice(engine, NOTICE_SESSION_BROKEN, asking->peer, bytes_of(NULL, 0), "");
+	if (asking->failure || (asking->done && !asking->is_over))
+		engine_notice(engine, NOTICE_SESSION_BROKEN, asking->peer, bytes_of(NULL, 0),
+			      asking->failure ? err_text(asking->failure) : "");
 	if (asking->peer)
 		asking_close(asking->peer, asking->answer);
 	snapshot_free(asking->mine);
@@ -74,6 +75,8 @@ static void delay_next_attempt(const struct asking *asking)
 /* Ends the comparison, which later starts again from the beginning.  A fault ends the engine. */
 void asking_abort(struct engine *engine, enum err e)
 {
+	if (engine->asking)
+		engine->asking->failure = e;
 	if (e && err_is_fault(e))
 		engine_die(engine, e);
 	else if (engine->asking && engine->asking->peer)

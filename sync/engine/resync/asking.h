@@ -28,6 +28,7 @@ struct asking {
 	uint8_t root[STATE_HASH_BYTES]; /* this side's */
 	bool is_compared;
 	bool is_ending;
+	enum err failure;   /* why it was aborted */
 	bool is_over;	    /* the vector was taken over */
 	struct arena arena; /* of the keys */
 	struct bytes *keys; /* to be fetched */

@@ -347,6 +347,7 @@ static void test_a_resync_that_keeps_failing_is_repeated_slowly(void **state)
 		assert_int_equal(count_shown(), 0);
 		assert_int_equal(rig_count_staged(receiver) == KEYS, cause == REFUSED_REVEAL);
 		assert_in_range(peer->status.sessions, 10, 20 * GROUPS);
+		assert_in_range(receiver->notices[NOTICE_SESSION_BROKEN], 10, 20 * GROUPS);
 		damages_pages = false;
 		receiver->refused = 0;
 		pass_seconds(31);
