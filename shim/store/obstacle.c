@@ -78,6 +78,12 @@ static void say_no_space(const struct store *store, struct store_obstacle *obsta
 		    "the file system quota of the server's user is used up; the disk has %lld MiB "
 		    "free",
 		    free_mib(store));
+	else if (is_disk_full && room_bytes(store, ROOM_FOR_CLIENTS) > (int64_t)DISK_RESERVE_BYTES)
+		say(obstacle, "disk-full",
+		    "check the file system's inodes and metadata space; writes resume "
+		    "automatically",
+		    "the disk had no space for a write, although it now reports %lld MiB free",
+		    free_mib(store));
 	else if (is_disk_full || room_bytes(store, ROOM_FOR_CLIENTS) <= 0)
 		say(obstacle, "disk-full",
 		    "free some disk space, or delete keys and compact; writes resume automatically",

@@ -3,6 +3,7 @@
  *
  * The other process is made before this one opens anything: what SQLite knows of open files must
  * not be shared. */
+#include "shim/store/db/room.h"
 #include "shim/store/internal.h"
 #include "shim/store/write/writer.h"
 #include "tests/lib/store_rig.h"
@@ -207,6 +208,9 @@ static void test_an_alarm_without_a_cause_says_so(void **state)
 	assert_obstacle(place, "quota", "quota");
 	obstacle_note(place->rig.store, ERR_NO_SPACE, true);
 	assert_obstacle(place, "user-quota", "user");
+	obstacle_note(place->rig.store, ERR_NO_SPACE, false);
+	if (room_bytes(place->rig.store, ROOM_FOR_CLIENTS) > 2 * (int64_t)DISK_RESERVE_BYTES)
+		assert_obstacle(place, "disk-full", "although it now reports");
 	assert_int_equal(rig_do(&place->rig, &clear), ERR_OK);
 	assert_none(place);
 }
