@@ -352,6 +352,7 @@ def deferred_and_live_image(site):
     a, b = site.a, site.b
     image = a.image()
     a.put("new")
+    site.serves("old", EVENT, "new")  # Until the follower has published the write, it counts as unconfirmed there.
     site.stop()
     a.restore(image)
     a.start()
