@@ -46,7 +46,7 @@ enum severity {
 	X(CLIENTS_LOCKED_OUT, "KedgeClientsLockedOut", CRITICAL, \
 	  "Run `kedge status` to see which client needs a user or a certificate.") \
 	X(CLIENTS_WAIT, "KedgeClientsWait", WARNING, \
-	  "No action is needed. If the revision stops rising, see the log.") \
+	  "No action is needed while the revision keeps rising.") \
 	X(DATABASE_FULL, "KedgeDatabaseFull", CRITICAL, \
 	  "If the disk is full, free space on it; writes then resume automatically. If the " \
 	  "database has reached its quota, run `etcdctl compact REVISION`, `etcdctl defrag` " \

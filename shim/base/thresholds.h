@@ -16,6 +16,7 @@
 #define THRESHOLD_KEPT_COUNT 100 /* a member stops rejoining at KEPT_FILES_MAX */
 #define THRESHOLD_KEPT_PERCENT 25 /* of the free space */
 #define THRESHOLD_COMMIT_MS 1024 /* durations are rounded up to powers of two */
+#define THRESHOLD_MERGE_IDLE_S 60 /* a commit of a merge may take 32 s on a slow disk */
 #define THRESHOLD_CERTIFICATE_DAYS 14
 #define THRESHOLD_CONTROL_PLANE_DAYS 90 /* leaves time to plan a restart */
 #define THRESHOLD_RENEWAL_DAYS 20

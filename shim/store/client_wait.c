@@ -41,6 +41,16 @@ bool client_wait_has(const struct store *store, enum client_wait_cause cause)
 	return atomic_load(&store->wait_causes) & 1u << cause;
 }
 
+int64_t client_wait_idle_s(const struct store *store)
+{
+	int64_t moved_ns;
+
+	if (!client_wait_is_on(store))
+		return 0;
+	moved_ns = atomic_load(&store->wait_moved_ns);
+	return (clock_now_ns(store->config.clock) - moved_ns) / NS_PER_SECOND;
+}
+
 int64_t store_client_head(const struct store *store)
 {
 	return atomic_load_explicit(&store->client_head, memory_order_acquire);
@@ -65,6 +75,8 @@ void store_publish_head(struct store *store, int64_t head, struct wait_mark mark
 	bool has_changed = mark.causes != store->wait.causes;
 	int64_t visible = mark.causes ? MAX(mark.revision, store_client_head(store)) : head;
 
+	if (mark.causes && (has_changed || head != store_head(store)))
+		atomic_store(&store->wait_moved_ns, clock_now_ns(store->config.clock));
 	if (mark.causes)
 		atomic_store(&store->wait_causes, mark.causes);
 	atomic_store_explicit(&store->head, head, memory_order_release);

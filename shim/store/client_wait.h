@@ -28,6 +28,9 @@ enum err client_wait_end(struct apply *apply, enum client_wait_cause cause);
 /* These describe the newest published commit. */
 bool client_wait_is_on(const struct store *store);
 bool client_wait_has(const struct store *store, enum client_wait_cause cause);
+/* The seconds since the merge wrote its latest revision, or since the store was opened.  It is 0 if
+ * clients do not wait. */
+int64_t client_wait_idle_s(const struct store *store);
 /* The newest revision that clients may see. */
 int64_t store_client_head(const struct store *store);
 /* The newest of those revisions that is durable, and so may be sent to other sites. */

@@ -83,6 +83,7 @@ struct store {
 
 	_Atomic int64_t client_head; /* see client_wait.h */
 	_Atomic unsigned wait_causes;
+	_Atomic int64_t wait_moved_ns;	/* see client_wait_idle_s() */
 	_Atomic int64_t merge_until_ns; /* see store_is_writing_merge() */
 	struct wait_mark wait;		/* as published; the writer's */
 

@@ -66,11 +66,15 @@ static void add_health(struct program *program, int64_t now_s, struct problems *
 
 static void add_client_wait(struct program *program, struct problems *problems)
 {
+	static const char unblock[] =
+		"Fix the cause that the server's log names, such as a full disk. The merge then "
+		"continues by itself.";
 	const char *remedy = unfinished_merge_remedy(program);
 	const char *merge = client_wait_has(program->store, CLIENT_WAIT_RESYNC)
 				    ? "a large resync"
 				    : "the merge after a split brain";
 	struct problem waiting = problem_of(PROBLEM_CLIENTS_WAIT, NULL);
+	int64_t idle_s = client_wait_idle_s(program->store);
 
 	waiting.condition = "clients-wait";
 	if (remedy && client_wait_has(program->store, CLIENT_WAIT_RECOVERY))
@@ -80,6 +84,10 @@ static void add_client_wait(struct program *program, struct problems *problems)
 	else if (remedy)
 		problems_report(problems, problem_of(PROBLEM_CANNOT_COMMIT, remedy),
 				"Clients wait for %s, which this server cannot finish.", merge);
+	else if (idle_s >= THRESHOLD_MERGE_IDLE_S)
+		problems_report(problems, problem_of(PROBLEM_CANNOT_COMMIT, unblock),
+				"Clients wait for %s, which has made no progress for %s.", merge,
+				COUNTED(idle_s / 60, "minute"));
 	else if (client_wait_is_on(program->store))
 		problems_report(problems, waiting, "Clients wait until %s is complete.", merge);
 }

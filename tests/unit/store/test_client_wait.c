@@ -264,6 +264,22 @@ static void a_large_commit_gets_a_second_for_each_mib(void **state)
 	assert_false(store_is_writing_merge(rig.store));
 }
 
+static void only_a_new_revision_is_progress(void **state)
+{
+	(void)state;
+	rig_advance(&rig, 100 * NS_PER_SECOND);
+	assert_int_equal(client_wait_idle_s(rig.store), 0);
+	commit((struct merge_step){.begins = true});
+	rig_advance(&rig, 7 * NS_PER_SECOND);
+	commit((struct merge_step){.key = "a", .result = ERR_OVERTAKEN});
+	assert_int_equal(client_wait_idle_s(rig.store), 7);
+	commit((struct merge_step){.key = "a"});
+	assert_int_equal(client_wait_idle_s(rig.store), 0);
+	rig_reopen(&rig);
+	rig_advance(&rig, 3 * NS_PER_SECOND);
+	assert_int_equal(client_wait_idle_s(rig.store), 3);
+}
+
 static void a_merge_that_does_not_fit_raises_no_alarm(void **state)
 {
 	(void)state;
@@ -285,6 +301,7 @@ int main(void)
 		TEST(no_backup_or_export_has_half_a_merge),
 		TEST(a_kept_file_has_the_keys_from_before_the_merge),
 		TEST(a_large_commit_gets_a_second_for_each_mib),
+		TEST(only_a_new_revision_is_progress),
 		TEST(a_merge_that_does_not_fit_raises_no_alarm),
 	};
 
