@@ -46,6 +46,7 @@ enum notice_kind {
 	NOTICE_CLOCK_AHEAD, /* the peer's clock is wrong */
 	NOTICE_SESSION_DONE,
 	NOTICE_SESSION_BROKEN, /* a comparison broke off when some keys were staged */
+	NOTICE_REVEAL_FAILED,  /* A commit of an unfinished reveal will be repeated. */
 	NOTICE_BARRIER,
 	NOTICE_WILDCARD_RELAYED,
 	NOTICE_SIBLINGS, /* a merge left siblings */

@@ -97,7 +97,9 @@ struct engine {
 	struct asking *asking;	/* one comparison at a time */
 	unsigned stage_jobs;	/* jobs with changes_stage */
 	struct job *reveal;	/* A full resync is being merged in several commits (reveal.h). */
-	bool reveal_has_failed; /* Its commit is repeated at the next tick. */
+	bool reveal_has_failed; /* Its commit is repeated at the first tick after the pause. */
+	int64_t reveal_pause_ms;
+	int64_t reveal_due_ms;
 	struct revealed_rows revealed[GROUPS];
 	struct answering *suspended_answer;
 	struct list waiters;

@@ -4,6 +4,10 @@
 #include "sync/engine/internal.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
+
+#define REVEAL_PAUSE_STEP_MS 1000
+#define REVEAL_PAUSE_MS_MAX 30000
 
 void *job_new(struct engine *engine, const struct job_steps *steps, size_t size)
 {
@@ -83,9 +87,28 @@ static bool may_run(const struct job *job)
 	return !engine_is_over(job->engine) || job->steps.is_last;
 }
 
+/* Clients may be waiting, so the pause starts at zero and grows slowly.  It has to grow, because
+ * each attempt can write many MiB to a disk that stays full for months. */
+static void schedule_reveal(const struct job *job, enum err e)
+{
+	struct engine *engine = job->engine;
+
+	engine->reveal_has_failed = e != ERR_OK;
+	if (!e)
+		return;
+	if (may_run(job))
+		engine_notice(engine, NOTICE_REVEAL_FAILED, job->peer, bytes_of(NULL, 0),
+			      err_text(e));
+	engine->reveal_due_ms = engine_now(engine) + engine->reveal_pause_ms;
+	engine->reveal_pause_ms =
+		MIN(engine->reveal_pause_ms + REVEAL_PAUSE_STEP_MS, REVEAL_PAUSE_MS_MAX);
+}
+
 static void finish(struct job *job, enum err e)
 {
-	if (e && err_is_fault(e))
+	if (!e)
+		job->engine->reveal_pause_ms = 0;
+	else if (err_is_fault(e))
 		engine_die(job->engine, e);
 	if (job->peer && e != ERR_BUSY && e != ERR_AGAIN)
 		job->peer->status.refusal = e;
@@ -100,7 +123,7 @@ static void finish(struct job *job, enum err e)
 		return;
 	}
 	job->was_too_large = false;
-	job->engine->reveal_has_failed = e != ERR_OK;
+	schedule_reveal(job, e);
 }
 
 /* A reveal that an earlier engine began waits until this one has established its identity. */
@@ -181,7 +204,8 @@ void jobs_tick(struct engine *engine)
 {
 	struct list due;
 
-	engine->reveal_has_failed = false;
+	if (engine_now(engine) >= engine->reveal_due_ms)
+		engine->reveal_has_failed = false;
 	list_init(&due);
 	list_for_each_safe (node, next, &engine->later) { /* what fails at once comes back */
 		list_remove(node);

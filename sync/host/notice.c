@@ -14,6 +14,7 @@ static const char *const texts[NOTICE_KINDS] = {
 	[NOTICE_CLOCK_AHEAD] = "sync: the peer's clock is wrong",
 	[NOTICE_SESSION_DONE] = "sync: full resync completed",
 	[NOTICE_SESSION_BROKEN] = "sync: full resync was interrupted; the next one continues it",
+	[NOTICE_REVEAL_FAILED] = "sync: cannot write the rest of a full resync; trying again",
 	[NOTICE_NO_ROOM] = "sync: not enough disk space or quota; the full resync waits for room",
 	[NOTICE_BARRIER] =
 		"sync: the positions of other peers are invalid; each needs a full resync",
@@ -72,6 +73,7 @@ static enum log_level level_of(enum notice_kind kind)
 	case NOTICE_CLOCK_AHEAD:
 	case NOTICE_HELD:
 	case NOTICE_RULES_DIFFER:
+	case NOTICE_REVEAL_FAILED:
 	case NOTICE_NO_ROOM:
 	case NOTICE_ROLLBACK:
 	case NOTICE_TOO_LARGE:

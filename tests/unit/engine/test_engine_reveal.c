@@ -356,6 +356,28 @@ static void test_a_resync_that_keeps_failing_is_repeated_slowly(void **state)
 	}
 }
 
+static void test_a_half_written_reveal_is_repeated_slowly(void **state)
+{
+	(void)state;
+	begin(false, 3, KEYS);
+	pages_allowed = SIZE_MAX;
+	rig.is_slow = true;
+	rig_connect(&rig, 0, 1);
+	while (!client_wait_is_on(receiver->store))
+		assert_true(rig_step(&rig));
+	receiver->refused = UINT32_MAX;
+	pass_seconds(3600);
+	assert_true(client_wait_is_on(receiver->store));
+	assert_in_range(UINT32_MAX - receiver->refused, 120, 140);
+	assert_int_equal(receiver->notices[NOTICE_REVEAL_FAILED], UINT32_MAX - receiver->refused);
+	receiver->refused = 0;
+	receiver->takes_back = 2; /* This failure follows a success, so its pause is short. */
+	pass_seconds(31);
+	assert_int_equal(receiver->takes_back, 0);
+	assert_int_equal(count_shown(), KEYS);
+	rig_free(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -369,6 +391,7 @@ int main(void)
 		cmocka_unit_test(test_the_stage_of_a_replaced_machine_expires),
 		cmocka_unit_test(test_a_resync_leaves_clients_room_in_the_quota),
 		cmocka_unit_test(test_a_resync_that_keeps_failing_is_repeated_slowly),
+		cmocka_unit_test(test_a_half_written_reveal_is_repeated_slowly),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
