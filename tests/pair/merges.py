@@ -9,6 +9,7 @@ import http.client
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -17,8 +18,8 @@ import types
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import eventually, happens, require  # noqa: E402
-from machines import (HTTP, PREFIX, TWIN, alerts, encode, get, in_namespaces, old_program, run_all,  # noqa: E402
-                      start_hub, status, values)
+from machines import (HTTP, PREFIX, TWIN, Member, alerts, encode, get, in_namespaces, old_program,  # noqa: E402
+                      run_all, start_hub, status, values)
 from ports import free_address  # noqa: E402
 
 BULK = PREFIX + "bulk-"
@@ -356,6 +357,28 @@ def resync_is_no_hang(site):
     require("there is no failover", a.status()["turn"] == epoch)
 
 
+@in_namespaces
+def disk_fills_during_resync(site):
+    disk = site.directory / "shop"
+    disk.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=600m,mode=700", "none", disk], check=True)
+    hub, shop = start_hub(site), Member(site, "shop")
+    hub.invite(shop)
+    write_bulk(hub, 2 * LARGE, TWIN)
+    shop.flags = [SLOW]
+    shop.start()
+    logs(shop, WAITS)
+    shop.process.send_signal(signal.SIGSTOP)
+    subprocess.run(["dd", "if=/dev/zero", f"of={disk}/filler", "bs=1M"], check=False, capture_output=True)
+    shop.process.send_signal(signal.SIGCONT)
+    logs(shop, "cannot write the rest of a full resync")
+    require("the site and the hub report the outage",
+            happens(lambda: "KedgeCannotCommit" in alerts(shop) & alerts(hub), 180, pause_s=1))
+    with all_or_nothing(shop, objects=2 * LARGE):
+        (disk / "filler").unlink()
+    eventually("the reports end", lambda: "KedgeCannotCommit" not in alerts(shop) | alerts(hub))
+
+
 def peak_mib(member):
     with open(f"/proc/{member.process.pid}/status", encoding="ascii") as lines:
         return next(int(line.split()[1]) for line in lines if line.startswith("VmHWM")) // 1024
@@ -428,5 +451,6 @@ def old_release_refuses(site):
 
 QUICK = "small_merge owner_from_hub:hub both_reach_hub delivered_by_hub".split()
 LONG = """crash_in_merge pair_is_gone busy_sender no_space owner_from_hub:operator resync_interrupted:a
-          resync_interrupted:b resync_is_no_hang crash_in_merge:hub journal_of_sender rejoin_while_staged""".split()
+          resync_interrupted:b resync_is_no_hang crash_in_merge:hub journal_of_sender rejoin_while_staged
+          disk_fills_during_resync""".split()
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK, parallel=3))

@@ -48,6 +48,8 @@ static void read_outbound(const struct engine_peer *peer, struct direction_progr
 		return;
 	out->partial_bytes[peer->open.group] += bytes_acked(peer, LANE_PAGES);
 	out->resync = peer->open.session;
+	/* Health reports count too, so a peer that is busy with a long reveal is not stalled.  A
+	 * site whose reveal makes no progress reports that itself. */
 	out->resync_position = peer->status.bytes_sent;
 }
 

@@ -359,12 +359,10 @@ static void test_a_resync_that_keeps_failing_is_repeated_slowly(void **state)
 static void test_a_half_written_reveal_is_repeated_slowly(void **state)
 {
 	(void)state;
-	begin(false, 3, KEYS);
-	pages_allowed = SIZE_MAX;
-	rig.is_slow = true;
-	rig_connect(&rig, 0, 1);
-	while (!client_wait_is_on(receiver->store))
-		assert_true(rig_step(&rig));
+	begin(false, 1, KEYS);
+	receiver->takes_back = KEYS + KEYS / 2;
+	connect_for(SIZE_MAX);
+	receiver->notices[NOTICE_REVEAL_FAILED] = 0;
 	receiver->refused = UINT32_MAX;
 	pass_seconds(3600);
 	assert_true(client_wait_is_on(receiver->store));
