@@ -82,6 +82,7 @@ class Network:
     def __init__(self, site: Site) -> None:
         self.site, self.dns_error = site, 0
         self.query_types: set[int] = set()
+        self.ignored_types: set[int] = set()
         self.server_names: list[str | None] = []
         self.versions: list[str | None] = []  # of the completed handshakes
         resolver = site.directory / "resolv.conf"
@@ -95,6 +96,7 @@ class Network:
         hub.invite(self.shop)
         self.token = hub.ask("site", "add", "next", "--address", ADDRESS)["token"]
         hub.kill()
+        self.hub = hub
         self.shop.must("join", "--hub", ADDRESS)
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.tls.load_cert_chain(hub.directory / "sync/hub.pem")
@@ -109,7 +111,7 @@ class Network:
             self.query_types.add(question[-3])
             count = int(question[-3] == DNS_A and not self.dns_error)
             record = struct.pack(">3HIH4B", 0xc00c, DNS_A, 1, 0, 4, 127, 0, 0, 1)
-            if self.dns_error >= 0:
+            if self.dns_error >= 0 and question[-3] not in self.ignored_types:
                 head = query[:2] + struct.pack(">5H", 0x8180 | self.dns_error, 1, count, 0, 0)
                 self.dns.sendto(head + question + record * count, client)
 
@@ -229,6 +231,32 @@ def settings(site: Site) -> None:
                lambda: machines.metric(network.shop, "kedge_sync_network_received_bytes_total"))
 
 
+def silent_lookup(site: Site, origin: str) -> None:
+    """Only the IPv4 address can be found, and the handshakes take as long as they do over a satellite link."""
+    def forward(source: socket.socket, target: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                target.sendall(data)
+
+    def serve(connection: socket.socket) -> None:
+        time.sleep(2.5)
+        with socket.create_connection(("127.0.0.1", int(network.hub.sync_address.split(":")[1]))) as hub:
+            in_background(forward, hub, connection)
+            forward(connection, hub)
+    network = Network(site)
+    network.ignored_types = {DNS_AAAA}
+    if origin == "hosts":
+        network.ignored_types.add(DNS_A)
+        (site.directory / "hosts").write_text(f"127.0.0.1 {HOST}\n")
+        subprocess.run(["mount", "--bind", site.directory / "hosts", "/etc/hosts"], check=True)
+    network.hub.start()
+    eventually("the hub runs", lambda: status(network.hub))
+    listen(serve)
+    network.shop.start()
+    Member(site, "next").must("join", network.token)  # The renewal of a certificate uses the same call.
+    network.site_logs("sync: connected")
+
+
 def link_ends(site: Site, how: str) -> None:
     bye = b"\x22\x08inflated"
     body, cause = {"oversized": (bytes(200_000), "a frame that exceeds the size limit"),
@@ -308,12 +336,13 @@ def main() -> bool:
     for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
         del os.environ[name]
     scenarios = ["settings", "traces", "etcd_tls12", *(f"fails:{fault}" for fault in FAULTS),
+                 "silent_lookup:dns", "silent_lookup:hosts",
                  *(f"link_ends:{how}" for how in ("oversized", "compressed", "closed", "silent"))]
     if sys.argv[2:] == ["--long"]:
         scenarios = ["late_ping", "mixed:hub", "mixed:site", *scenarios]
     else:
         scenarios = sys.argv[2:] or [scenario for scenario in scenarios if "silent" not in scenario]
-    functions = fails, etcd_tls12, settings, link_ends, late_ping, traces, mixed
+    functions = fails, etcd_tls12, settings, silent_lookup, link_ends, late_ping, traces, mixed
     return bool(machines.run_all({each.__name__: machines.in_namespaces(each) for each in functions}, scenarios))
 
 
