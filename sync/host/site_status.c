@@ -246,6 +246,14 @@ static void put_missing(struct out *out, const struct missing_site *missing)
 
 /* --- the whole -------------------------------------------------------------------------------- */
 
+/* A new leader has the text of a follower until its first connection attempt has ended. */
+static bool has_link_failure(struct sync_daemon *daemon)
+{
+	if (strstr(daemon->hub_state, PAIR_DUTY_ELSEWHERE))
+		return sync_daemon_is_elsewhere(daemon);
+	return daemon->hub_state[0];
+}
+
 void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 {
 	if (daemon->is_hub) {
@@ -260,7 +268,8 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 		out_format(out, "site", "%s", daemon->identity.name);
 		out_format(out, "profile", "%s", rules_profile_words[daemon->identity.profile]);
 		out_format(out, "hub", "%s",
-			   daemon->hub_state[0] ? ADVICE(daemon->hub_state, daemon->identity.name)
+			   has_link_failure(daemon)
+				   ? ADVICE(daemon->hub_state, daemon->identity.name)
 			   : links_count(daemon->links) ? "linked"
 							: "dialling");
 		if (!links_count(daemon->links) && links_failed_step(daemon->links))

@@ -3,6 +3,7 @@
 """identity.py KEDGE [--long | SCENARIO...] : a running pair joins a hub, and its members restart in turn."""
 import pathlib
 import re
+import signal
 import sys
 import time
 
@@ -124,8 +125,20 @@ def leader_became_a_hub(site):
     soon("both have the CA", (follower.directory / "sync/ca.pem").exists)
 
 
+def new_leader_dials(site):
+    hub = start_hub(site)
+    _, follower = site.create(hub=hub)
+    soon("the site is in sync", lambda: is_connected(site))
+    hub.process.send_signal(signal.SIGSTOP)
+    site.lead(follower)
+    soon("the new leader reports its link", lambda: "hub" in status(follower))
+    state = status(follower)["hub"]
+    hub.process.send_signal(signal.SIGCONT)
+    require(f"the new leader does not deny that it leads: {state}", "not the leader" not in state)
+
+
 SHORT = ["operator_restarts:leader", "operator_restarts:follower"]
 LONG = ["nobody_restarts", "leader_cannot_store:restart", "leader_cannot_store:switchover",
         "stopped_member_joins:follower", "stopped_member_joins:leader", "hub_moves:follower", "hub_moves:both",
-        "leader_became_a_hub"]
+        "leader_became_a_hub", "new_leader_dials"]
 sys.exit(run_all(globals(), LONG + SHORT if "--long" in sys.argv else sys.argv[2:] or SHORT))
