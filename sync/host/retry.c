@@ -5,6 +5,7 @@
  * Nearly all failures end an engine that is there: it stays until the next one takes its place, for
  * status and questions.  Where not even an engine could be made, the site is `missing`. */
 #include "shim/base/log.h"
+#include "shim/store/client_wait.h"
 #include "sync/engine/succession.h"
 #include "sync/host/internal.h"
 
@@ -13,14 +14,18 @@
 
 #define PAUSE_MIN_MS 10000
 #define PAUSE_MAX_MS 600000
+#define CLIENTS_WAIT_PAUSE_MAX_MS 30000 /* only an engine can end their wait */
 #define NEW_TERM_PAUSE_MS 500
 
 /* Of a new failure it begins small, of the same one again it doubles. */
-static int64_t next_pause(int64_t pause_ms)
+static int64_t next_pause(const struct sync_daemon *daemon, int64_t pause_ms)
 {
+	int64_t max_ms =
+		client_wait_is_on(daemon->store) ? CLIENTS_WAIT_PAUSE_MAX_MS : PAUSE_MAX_MS;
+
 	if (!pause_ms)
 		return PAUSE_MIN_MS;
-	return 2 * pause_ms < PAUSE_MAX_MS ? 2 * pause_ms : PAUSE_MAX_MS;
+	return 2 * pause_ms < max_ms ? 2 * pause_ms : max_ms;
 }
 
 /* --- without an engine ------------------------------------------------------------------------ */
@@ -57,7 +62,7 @@ static void note_missing(struct sync_daemon *daemon, const struct enrol_site *en
 	}
 	snprintf(missing->why, sizeof(missing->why), "%s",
 		 err_is_fault(e) ? fault_last() : err_text(e));
-	missing->pause_ms = next_pause(missing->pause_ms);
+	missing->pause_ms = next_pause(daemon, missing->pause_ms);
 	missing->retry_ms = daemon_now_ms() + missing->pause_ms;
 	log_error("sync: cannot start the sync engine for the site; will retry",
 		  LOG_STRING("site", enrolled->name), LOG_STRING("error", missing->why));
@@ -129,7 +134,7 @@ void retry_now(struct daemon_site *site)
 		site->retry_ms = daemon_now_ms();
 }
 
-static void look_at(struct daemon_site *site)
+static void look_at(const struct sync_daemon *daemon, struct daemon_site *site)
 {
 	if (site->is_removed || site->is_replaced)
 		return;
@@ -145,7 +150,7 @@ static void look_at(struct daemon_site *site)
 		if (!site->pause_ms && engine_failure(site->site->engine) == ERR_NOT_LEADER)
 			site->pause_ms = NEW_TERM_PAUSE_MS;
 		else
-			site->pause_ms = next_pause(site->pause_ms);
+			site->pause_ms = next_pause(daemon, site->pause_ms);
 		site->retry_ms = daemon_now_ms() + site->pause_ms;
 		sync_site_close_links(site->site, "the sync engine failed and will be restarted");
 	} else if (daemon_now_ms() >= site->retry_ms) {
@@ -162,7 +167,7 @@ void retry_tick(struct sync_daemon *daemon)
 
 		if (site->is_hosted)
 			continue;
-		look_at(site);
+		look_at(daemon, site);
 		if (site->is_replaced)
 			replace(daemon, site);
 	}

@@ -38,10 +38,10 @@ static void look_for_death(struct sync_site *site)
 	if (site->is_dead || !engine_is_dead(site->engine))
 		return;
 	site->is_dead = true;
-	log_error(
-		"sync: sync with this site failed; clients and other sites are not affected. kedge"
-		" retries automatically, and `kedge resume --site NAME` retries now",
-		LOG_STRING("site", site->name), LOG_STRING("error", engine_why_dead(site->engine)));
+	log_error("sync: sync with this site failed; other sites are not affected. kedge retries"
+		  " automatically, and `kedge resume --site NAME` retries now",
+		  LOG_STRING("site", site->name),
+		  LOG_STRING("error", engine_why_dead(site->engine)));
 	if (!site->is_ready)
 		site->config.ready(site->config.context);
 	site->is_ready = true;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_site_engine.c - a site's engine, with its real host, writes nothing while writes are blocked
  * or after a failed read, and is restarted after a pause.  The test runs the loop itself. */
+#include "shim/store/client_wait.h"
 #include "sync/engine/decision/hub_decision.h"
 #include "sync/engine/life.h"
 #include "sync/host/internal.h"
@@ -108,6 +109,7 @@ static int64_t next_pause_ms(int64_t previous_ms)
 	static struct sync_daemon daemon;
 	struct daemon_site entry = {.site = site, .pause_ms = previous_ms};
 
+	daemon.store = rig.store;
 	list_init(&daemon.sites);
 	list_init(&daemon.left);
 	list_init(&daemon.missing);
@@ -125,11 +127,22 @@ static void test_an_engine_restarts_quickly_after_a_new_term(void **state)
 	assert_int_equal(next_pause_ms(1000), 2000);
 }
 
+static enum err begin_wait(struct apply *apply, void *context)
+{
+	(void)context;
+	return client_wait_begin(apply, CLIENT_WAIT_RESYNC);
+}
+
 static void test_an_engine_pauses_after_a_full_disk(void **state)
 {
+	struct op wait = {.kind = OP_APPLY, .in.apply.fn = begin_wait};
+
 	(void)state;
 	engine_die(site->engine, ERR_NO_SPACE);
 	assert_int_equal(next_pause_ms(0), 10000);
+	assert_int_equal(next_pause_ms(40000), 80000);
+	assert_int_equal(rig_do(&rig, &wait), ERR_OK);
+	assert_int_equal(next_pause_ms(40000), 30000);
 }
 
 #define site_test(test) cmocka_unit_test_setup_teardown(test, site_setup, site_teardown)
