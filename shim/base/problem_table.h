@@ -28,7 +28,8 @@ enum severity {
 	  "`kedge repair --from SNAPSHOT` with a snapshot that has them, or `kedge repair " \
 	  "--accept-loss` to give them up.") \
 	X(CANNOT_COMMIT, "KedgeCannotCommit", CRITICAL, \
-	  "Check the disk with `dmesg`. kedge continues when the disk works again.") \
+	  "`kedge status` names the cause. If it is the disk, see `dmesg` and `df`. kedge " \
+	  "continues when the disk works again.") \
 	X(RESTARTING, "KedgeRestarting", WARNING, \
 	  "Find the cause with `journalctl -u kedge`, and look for the OOM killer in `dmesg`. " \
 	  "This problem ends when the server has run for 10 minutes.") \

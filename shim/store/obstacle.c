@@ -2,6 +2,7 @@
 #include "shim/store/obstacle.h"
 
 #include "shim/base/log.h"
+#include "shim/store/client_wait.h"
 #include "shim/store/db/rival.h"
 #include "shim/store/db/room.h"
 
@@ -83,6 +84,11 @@ static void say_no_space(const struct store *store, struct store_obstacle *obsta
 		    "check the file system's inodes and metadata space; writes resume "
 		    "automatically",
 		    "the disk had no space for a write, although it now reports %lld MiB free",
+		    free_mib(store));
+	else if (client_wait_is_on(store) &&
+		 (is_disk_full || room_bytes(store, ROOM_FOR_CLIENTS) <= 0))
+		say(obstacle, "disk-full", "free some disk space; writes resume automatically",
+		    "the disk has only %lld MiB free, and clients wait for an unfinished merge",
 		    free_mib(store));
 	else if (is_disk_full || room_bytes(store, ROOM_FOR_CLIENTS) <= 0)
 		say(obstacle, "disk-full",

@@ -19,7 +19,7 @@ static const struct {
 	[STALL_STORE_FULL] = {"store-full",
 			      "This server cannot store incoming changes: its database, disk or "
 			      "etcd is full. Free space or raise --quota-backend-bytes, and "
-			      "disarm any NOSPACE alarm."},
+			      "disarm any NOSPACE alarm. A full resync also needs room to merge."},
 	[STALL_STORE_DENIES] = {"permission-denied",
 				"etcd denies the writes of this hub. Grant its role read and write "
 				"access to the range /sites to /sitet."},
