@@ -374,6 +374,10 @@ def disk_fills_during_resync(site):
     logs(shop, "cannot write the rest of a full resync")
     require("the site and the hub report the outage",
             happens(lambda: "KedgeCannotCommit" in alerts(shop) & alerts(hub), 180, pause_s=1))
+    require("the remedy needs no client", "delete keys" not in shop.command("status").stdout)
+    hub.kill()
+    hub.start()
+    eventually("a new connection reports the outage too", lambda: "KedgeCannotCommit" in alerts(hub))
     with all_or_nothing(shop, objects=2 * LARGE):
         (disk / "filler").unlink()
     eventually("the reports end", lambda: "KedgeCannotCommit" not in alerts(shop) | alerts(hub))

@@ -37,7 +37,8 @@ static void hear_health(struct engine_peer *peer, const struct health *health)
 
 	if (!peer->shares_held)
 		site_holds_receive_report(peer, &(struct held_report){.count = health->held});
-	if (host->health && peer->is_ready)
+	/* A peer with an unfinished reveal does not complete the handshake, and says here why. */
+	if (host->health && peer->is_known && !peer->status.is_displaced)
 		host->health(host->context, peer, health);
 }
 
