@@ -100,13 +100,14 @@ accepted=0
 
 # run_test PACKAGE NAME : in a process of its own, for one that panics ends all others.
 run_test() {
-	local name=$2 code reason flags=()
+	local name=$2 code reason flags=() limit=4m
+	reason=$(awk -F '\t' -v name="$1/$name" '$1 == name { print $2 }' "$here/accepted")
+	[ -z "$reason" ] || limit=40s # Many of these tests wait forever for a member that does not exist.
 	[ "$1" != common ] || flags=(-bin-dir "$data/bin")
 	"${inside[@]}" sh -c 'ip link set lo up && exec "$@"' sh env TMPDIR="$data/tmp" "$root/build/tools/$1.test" -test.v \
-		-test.timeout 4m -test.run "^$name\$" "${flags[@]}" >"$data/log" 2>&1 </dev/null
+		-test.timeout $limit -test.run "^$name\$" "${flags[@]}" >"$data/log" 2>&1 </dev/null
 	code=$?
 	cat "$data/log" >>"$log"
-	reason=$(awk -F '\t' -v name="$1/$name" '$1 == name { print $2 }' "$here/accepted")
 	if [ $code -eq 0 ] && grep -q "^--- SKIP: $name " "$data/log"; then
 		echo "left out  $1/$name: it skips itself"
 	elif [ $code -eq 0 ] && [ -n "$reason" ]; then

@@ -103,10 +103,32 @@ func relay(listener net.Listener, address string) {
 	}
 }
 
+// addOwnBridge lets a test drop the connections of one name, while the clients of the other names keep theirs.
+func (m *Member) addOwnBridge(number int) error {
+	first, ok := m.GRPCBridge.(*bridge)
+	if !ok {
+		return nil
+	}
+	shared, address := first.l.Addr(), "127.0.0.1:0"
+	if shared.Network() == "unix" {
+		address = fmt.Sprint(shared.String(), number)
+	}
+	listener, err := net.Listen(shared.Network(), address)
+	if err != nil {
+		return err
+	}
+	m.GRPCURL = m.clientScheme() + "://" + listener.Addr().String()
+	m.GRPCBridge = newBridge(first.dialer, listener)
+	return nil
+}
+
 // addNames: a cluster that is to have several members gets more names, with clients of their own, for the one it has.
 func (c *Cluster) addNames(t testutil.TB) {
 	for len(c.Members) < c.Cfg.Size {
 		other := *c.Members[0]
+		if err := other.addOwnBridge(len(c.Members)); err != nil {
+			t.Fatal(err)
+		}
 		client, err := NewClientV3(&other)
 		if err != nil {
 			t.Fatal(err)
@@ -120,6 +142,9 @@ func (c *Cluster) dropNames() {
 	for _, other := range c.Members[1:] {
 		if other.Client != nil {
 			other.Client.Close()
+		}
+		if other.GRPCBridge != nil {
+			other.GRPCBridge.Close()
 		}
 	}
 	c.Members = c.Members[:1]
