@@ -15,6 +15,7 @@
 /* No hub has this method.  The answer UNIMPLEMENTED proves that the route works. */
 #define CHECK_METHOD "/kedge.sync.Link/CheckRoute"
 #define POLL_MS 100 /* between checks of is_over */
+#define STRICT_WAIT_MS_MAX 1000 /* a witness call, whose deadline is never extended */
 #define KEPT_MS_MAX 600000 /* a new connection then checks DNS and the hub's certificate again */
 
 struct hub_channel {
@@ -169,15 +170,18 @@ static void retry_with_legacy_name(struct hub_call *call, gpr_timespec deadline)
 	call->status = first_status;
 }
 
+/* If a name server drops the query for IPv6 addresses, the lookup succeeds only when wait_ms is
+ * almost over.  The handshakes and the request therefore get that time again. */
 static void run(struct hub_call *call, const char *address)
 {
+	int64_t lookup_ms = call->wait_ms > STRICT_WAIT_MS_MAX ? call->wait_ms : 0;
 	gpr_timespec deadline;
 
 	call->status = GRPC_STATUS_UNAVAILABLE;
 	if (route_init(&call->route, address, &call->failure)) {
 		libgrpc_start();
 		deadline = outgoing_call_deadline(call->wait_ms);
-		attempt(call, deadline);
+		attempt(call, outgoing_call_deadline(lookup_ms + call->wait_ms));
 		if (call->failure.may_need_legacy_name)
 			retry_with_legacy_name(call, deadline);
 		grpc_shutdown();

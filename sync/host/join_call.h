@@ -18,7 +18,8 @@
 enum err join_call(const char *address, struct bytes ca_pem, struct bytes request,
 		   struct buffer *answer, char problem[ENROL_PROBLEM_BYTES]);
 
-/* The same with a timeout.  The call ends early once is_over, which may be NULL, is true. */
+/* The same with a timeout.  Above one second, it applies to the lookup and to the connection
+ * separately.  The call ends early once is_over, which may be NULL, is true. */
 enum err join_call_within(int64_t wait_ms, const atomic_bool *is_over, const char *address,
 			  struct bytes ca_pem, struct bytes request, struct buffer *answer,
 			  char problem[ENROL_PROBLEM_BYTES]);

@@ -74,9 +74,7 @@ static size_t add_common_args(const struct channel_config *config, grpc_arg *arg
 		TEXT_ARG(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, config->route->server_name),
 		/* Despite its name, this is the timeout of a connection attempt. */
 		INT_ARG(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, timeout_ms - margin_ms),
-		/* gRPC waits this long for IPv6 addresses, even if it has an IPv4 address from DNS
-		 * or /etc/hosts.  The rest must suffice for the handshakes on a slow uplink. */
-		INT_ARG(GRPC_ARG_DNS_ARES_QUERY_TIMEOUT_MS, timeout_ms / 3 * 2),
+		INT_ARG(GRPC_ARG_DNS_ARES_QUERY_TIMEOUT_MS, timeout_ms - margin_ms),
 		INT_ARG(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1),
 		INT_ARG(GRPC_ARG_ENABLE_RETRIES, 0),
 		INT_ARG(GRPC_ARG_ENABLE_HTTP_PROXY, 0),

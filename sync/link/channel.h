@@ -18,7 +18,7 @@ struct channel_config {
 	const char *ca;		 /* PEM; the hub's certificate must chain to it */
 	const char *certificate; /* PEM; NULL connects without a client certificate */
 	const char *key;
-	/* The caller's deadline.  Each step times out earlier, to identify itself. */
+	/* The time for each step.  It ends a little earlier, to precede the caller's deadline. */
 	int64_t timeout_ms;
 	const grpc_arg *args; /* additional settings, at most CHANNEL_ARGS_MAX */
 	size_t arg_count;

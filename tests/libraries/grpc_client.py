@@ -232,14 +232,14 @@ def settings(site: Site) -> None:
 
 
 def silent_lookup(site: Site, origin: str) -> None:
-    """Only the IPv4 address can be found, and the handshakes take as long as they do over a satellite link."""
+    """Only the IPv4 address can be found, and the handshakes take four round trips of 2 s."""
     def forward(source: socket.socket, target: socket.socket) -> None:
         with contextlib.suppress(OSError):
             while data := source.recv(65536):
                 target.sendall(data)
 
     def serve(connection: socket.socket) -> None:
-        time.sleep(2.5)
+        time.sleep(8)
         with socket.create_connection(("127.0.0.1", int(network.hub.sync_address.split(":")[1]))) as hub:
             in_background(forward, hub, connection)
             forward(connection, hub)
