@@ -13,7 +13,7 @@ if [ "${1:-}" = --short ]; then
 else
 	part twin tests/sync/partition/twin.sh --pods 300 --cut 120
 	part slow tests/sync/partition/slow.sh
-	part paired-hub tests/pair/paired_hub.sh
+	[ "${HUB:-}" = etcd ] || part paired-hub tests/pair/paired_hub.sh # Hubs on etcd form no pair.
 fi
 if [ "${HUB:-}" = etcd ]; then # `make test` has them with a hub's own database
 	part kills tests/sync/partition/twin.sh --kills
