@@ -30,7 +30,12 @@ static void engine_pump(struct engine *engine)
 {
 	if (engine->reveal)
 		jobs_pump(engine);
-	if (!engine_is_up(engine) || is_half_merged(engine))
+	if (!engine_is_up(engine))
+		return;
+	if (engine->reveal) /* During a reveal, this sends only the introductions. */
+		list_for_each (node, &engine->peers)
+			hello_pump(container_of(node, struct engine_peer, node));
+	if (is_half_merged(engine))
 		return;
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);

@@ -378,6 +378,13 @@ def disk_fills_during_resync(site):
     hub.kill()
     hub.start()
     eventually("a new connection reports the outage too", lambda: "KedgeCannotCommit" in alerts(hub))
+    shop.kill()
+    hub.kill()
+    hub.start()
+    eventually("the hub has forgotten the outage", lambda: status(hub) and "KedgeDatabaseFull" not in alerts(hub))
+    os.truncate(disk / "filler", (disk / "filler").stat().st_size - 20 * 2**20)  # A start empties the WAL.
+    shop.start()
+    eventually("a restarted site reports its disk", lambda: "KedgeDatabaseFull" in alerts(hub))
     with all_or_nothing(shop, objects=2 * LARGE):
         (disk / "filler").unlink()
     eventually("the reports end", lambda: "KedgeCannotCommit" not in alerts(shop) | alerts(hub))

@@ -156,6 +156,9 @@ void hello_introduce(struct engine_peer *peer)
 		say_hello(peer, false);
 		return;
 	}
+	/* The answer waits for the reveal, but a peer needs a hello before it accepts health. */
+	if (peer->engine->reveal && !peer->status.bytes_sent)
+		say_hello(peer, false);
 	peer->owes_answer = true;
 	hello_pump(peer);
 }
