@@ -79,7 +79,7 @@ static void say_no_space(const struct store *store, struct store_obstacle *obsta
 		    "the file system quota of the server's user is used up; the disk has %lld MiB "
 		    "free",
 		    free_mib(store));
-	else if (is_disk_full && room_bytes(store, ROOM_FOR_CLIENTS) > (int64_t)DISK_RESERVE_BYTES)
+	else if (is_disk_full && free_mib(store) > (long long)(2 * DISK_RESERVE_BYTES / MIB))
 		say(obstacle, "disk-full",
 		    "check the file system's inodes and metadata space; writes resume "
 		    "automatically",

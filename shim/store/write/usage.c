@@ -18,7 +18,9 @@ static void check_disk_if_due(struct disk_usage *usage)
 	room = room_bytes(usage->store, ROOM_FOR_CLIENTS);
 	usage->next_check_ns = room < LOW_SPACE_BYTES ? 0 : now + CHECK_INTERVAL_NS;
 	atomic_store(&usage->store->room_bytes, room);
-	checkpoint_hurry(usage->checkpoint, room < FOLD_AT_ONCE_BYTES);
+	/* The room includes the database's free pages, into which the WAL cannot grow. */
+	checkpoint_hurry(usage->checkpoint,
+			 room < FOLD_AT_ONCE_BYTES || room < usage->free_pages * DB_PAGE_BYTES);
 }
 
 static void publish_size(struct disk_usage *usage, int64_t pages)

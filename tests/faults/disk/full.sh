@@ -77,6 +77,16 @@ for round in 1 2; do
 	check "deletes and compacts ($round)" make_room "k$round/"
 	check "takes writes again by itself ($round)" until_true 60 ctl put x "$round"
 done
+
+# The database now consists of free pages, and the disk has less space than a WAL of the usual size needs.
+stop TERM
+check "starts with an empty WAL" start
+fallocate --length $(($(df --output=avail --block-size=1 "$disk" | tail -n 1) - 5000000)) "$disk/others"
+check "clients fill the free pages" fill k3/
+check "the WAL left them usable: $filled MB" [ "$filled" -ge 30 ]
+rm "$disk/others"
+check "deletes and compacts them" make_room k3/
+check "and takes writes again" until_true 60 ctl put x 3
 check "gives the room back" ctl defrag
 
 for i in 1 2 3; do ctl put "small/$i" "$i" >/dev/null; done
