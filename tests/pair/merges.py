@@ -357,6 +357,12 @@ def resync_is_no_hang(site):
     require("there is no failover", a.status()["turn"] == epoch)
 
 
+def fill_disk(member):
+    member.process.send_signal(signal.SIGSTOP)
+    subprocess.run(["dd", "if=/dev/zero", f"of={member.directory}/filler", "bs=1M"], check=False, capture_output=True)
+    member.process.send_signal(signal.SIGCONT)
+
+
 @in_namespaces
 def disk_fills_during_resync(site):
     disk = site.directory / "shop"
@@ -368,9 +374,7 @@ def disk_fills_during_resync(site):
     shop.flags = [SLOW]
     shop.start()
     logs(shop, WAITS)
-    shop.process.send_signal(signal.SIGSTOP)
-    subprocess.run(["dd", "if=/dev/zero", f"of={disk}/filler", "bs=1M"], check=False, capture_output=True)
-    shop.process.send_signal(signal.SIGCONT)
+    fill_disk(shop)
     logs(shop, "cannot write the rest of a full resync")
     require("the site and the hub report the outage",
             happens(lambda: "KedgeCannotCommit" in alerts(shop) & alerts(hub), 180, pause_s=1))
@@ -382,8 +386,10 @@ def disk_fills_during_resync(site):
     hub.kill()
     hub.start()
     eventually("the hub has forgotten the outage", lambda: status(hub) and "KedgeDatabaseFull" not in alerts(hub))
-    os.truncate(disk / "filler", (disk / "filler").stat().st_size - 20 * 2**20)  # A start empties the WAL.
+    (disk / "filler").unlink()  # A start needs space to empty the WAL.
     shop.start()
+    require("the site starts", happens(lambda: shop.log.read_text().count("ready to serve") == 2, pause_s=0.005))
+    fill_disk(shop)
     eventually("a restarted site reports its disk", lambda: "KedgeDatabaseFull" in alerts(hub))
     with all_or_nothing(shop, objects=2 * LARGE):
         (disk / "filler").unlink()
