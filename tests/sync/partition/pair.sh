@@ -54,7 +54,7 @@ check "a put at the site is at the hub, below its name" soon is_value "$work/hub
 tracer=$!
 told() { grep -qE "$1" "$work/trace"; }
 traced() { # it begins some time after its process: a write is told once it looks on
-	put "$work/berlin" $key/traced edge
+	put "$work/berlin" $key/traced "$RANDOM" # A write of the same value would not be visible.
 	told "hub:[0-9]+ $twin/traced merged, versions: berlin:[0-9]+$" && told 'berlin sent changes .* 1 key' &&
 		told 'hub sent ack [0-9]+, group 0, to berlin'
 }
