@@ -39,6 +39,7 @@ static void on_connected(void *context, uint64_t session)
 
 	(void)session;
 	election_connected(&pair->core.election, new_number());
+	pair_witness_withdraw_vote(&pair->witness);
 	reconfigure_on_session(&pair->reconfigure);
 	pair_note_peer_health(pair, NULL);
 	pair_decide(pair);

@@ -62,8 +62,14 @@ static void send_request(struct pair_witness *witness, enum witness_request_kind
 			return;
 		}
 	}
-	if (witness_client_ask(witness->client, &request))
+	if (witness_client_ask(witness->client, &request)) {
+		witness->is_voting = kind == WITNESS_VOTE;
 		return;
+	}
+	if (kind == WITNESS_VOTE && witness->is_voting)
+		election_vote_is_overdue(&witness->core->election);
+	else if (kind == WITNESS_VOTE)
+		witness_client_hurry(witness->client);
 	/* Another request is in progress.  This one is sent when that has finished or timed out. */
 	witness->wants_vote |= kind == WITNESS_VOTE;
 	witness->wants_registration |= kind == WITNESS_REGISTER && run;
@@ -133,6 +139,10 @@ static void on_answer(void *context, const struct witness_request *request,
 	struct pair_witness *witness = context;
 	bool is_unknown = reply && reply->kind == REPLY_UNKNOWN;
 
+	/* A slow reply also answers the repeated request that has waited for it. */
+	if (witness->is_voting && reply && request->epoch == witness->core->election.facts.epoch)
+		witness->wants_vote = false;
+	witness->is_voting = false;
 	if (reply && !is_unknown && reply->epoch > witness->epoch)
 		witness->epoch = reply->epoch;
 
@@ -186,6 +196,13 @@ void pair_witness_request_vote(struct pair_witness *witness)
 					     ? VOTE_UNANSWERED
 					     : VOTE_GRANTED,
 				     witness->core->election.facts.epoch + 1);
+}
+
+/* A vote that neither member uses would be reported as the vote of a clone. */
+void pair_witness_withdraw_vote(struct pair_witness *witness)
+{
+	if (witness->is_voting)
+		witness_client_hurry(witness->client);
 }
 
 /* A leader reports each new epoch, so that the witness can expose a member that is restored to an
@@ -289,6 +306,7 @@ void pair_witness_stop(struct pair_witness *witness)
 	loop_timer_stop(&witness->poll_timer);
 	witness_client_free(witness->client);
 	witness->client = NULL;
+	witness->is_voting = false;
 }
 
 struct witness_setting witness_setting_of(const struct member_record *member)

@@ -25,6 +25,7 @@ struct pair_witness {
 	unsigned polls_to_skip;
 	unsigned failures;    /* consecutive requests without a good reply */
 	uint64_t connections; /* pair_hooks.metered_connections at the last poll */
+	bool is_voting; /* the request in progress asks for a vote */
 	/* Requests to send when the request in progress has finished. */
 	bool wants_vote, wants_registration, wants_poll;
 };
@@ -33,6 +34,8 @@ enum err pair_witness_start(struct pair_witness *witness);
 /* Call it when the stored state names another witness. */
 enum err pair_witness_restart(struct pair_witness *witness);
 void pair_witness_stop(struct pair_witness *witness);
+/* Call it when the members have connected. */
+void pair_witness_withdraw_vote(struct pair_witness *witness);
 
 /* These report their result to the election, at once or later. */
 void pair_witness_request_vote(struct pair_witness *witness);

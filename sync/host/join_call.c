@@ -15,7 +15,7 @@
 /* No hub has this method.  The answer UNIMPLEMENTED proves that the route works. */
 #define CHECK_METHOD "/kedge.sync.Link/CheckRoute"
 #define POLL_MS 100 /* between checks of is_over */
-#define STRICT_WAIT_MS_MAX 1000 /* a witness call, whose deadline is never extended */
+#define STRICT_WAIT_MS_MAX 1000 /* a witness call, whose deadline never changes */
 #define KEPT_MS_MAX 600000 /* a new connection then checks DNS and the hub's certificate again */
 
 struct hub_channel {
@@ -26,6 +26,7 @@ struct hub_channel {
 struct kept_route {
 	struct route route;
 	struct hub_channel channel; /* opened by the poll after the hub's offer */
+	int64_t wait_ms;	    /* was enough for a new connection */
 	int64_t opened_ms;
 	int64_t used_ms;
 	char ca[];
@@ -51,6 +52,20 @@ struct hub_call {
 	struct route_failure failure;
 };
 
+static bool is_cancelled(const struct hub_call *call)
+{
+	return call->wait_ms > STRICT_WAIT_MS_MAX && call->is_over && atomic_load(call->is_over);
+}
+
+/* If a name server drops the query for IPv6 addresses, the lookup succeeds only when wait_ms is
+ * almost over.  The handshakes and the request therefore get that time again. */
+static gpr_timespec deadline_of(const struct hub_call *call)
+{
+	int64_t lookup_ms = call->wait_ms > STRICT_WAIT_MS_MAX ? call->wait_ms : 0;
+
+	return outgoing_call_deadline(lookup_ms + call->wait_ms);
+}
+
 static void ask(const struct hub_call *call, struct outgoing_call *out,
 		grpc_completion_queue *queue)
 {
@@ -62,7 +77,7 @@ static void ask(const struct hub_call *call, struct outgoing_call *out,
 	outgoing_call_start_unary(out, NULL, message);
 	while (grpc_completion_queue_pluck(queue, out, outgoing_call_deadline(POLL_MS), NULL)
 		       .type != GRPC_OP_COMPLETE)
-		if (call->is_over && atomic_load(call->is_over))
+		if (is_cancelled(call))
 			grpc_call_cancel(out->call, NULL);
 	grpc_byte_buffer_destroy(message);
 }
@@ -170,18 +185,15 @@ static void retry_with_legacy_name(struct hub_call *call, gpr_timespec deadline)
 	call->status = first_status;
 }
 
-/* If a name server drops the query for IPv6 addresses, the lookup succeeds only when wait_ms is
- * almost over.  The handshakes and the request therefore get that time again. */
 static void run(struct hub_call *call, const char *address)
 {
-	int64_t lookup_ms = call->wait_ms > STRICT_WAIT_MS_MAX ? call->wait_ms : 0;
 	gpr_timespec deadline;
 
 	call->status = GRPC_STATUS_UNAVAILABLE;
-	if (route_init(&call->route, address, &call->failure)) {
+	if (route_init(&call->route, address, &call->failure) && !is_cancelled(call)) {
 		libgrpc_start();
 		deadline = outgoing_call_deadline(call->wait_ms);
-		attempt(call, outgoing_call_deadline(lookup_ms + call->wait_ms));
+		attempt(call, deadline_of(call));
 		if (call->failure.may_need_legacy_name)
 			retry_with_legacy_name(call, deadline);
 		grpc_shutdown();
@@ -255,6 +267,7 @@ static void keep_route(const struct witness_call *witness, const struct route *p
 	if (kept && route_init(&kept->route, witness->address, &ignored)) {
 		memcpy(kept->route.server_name, proven->server_name, sizeof(proven->server_name));
 		memcpy(kept->ca, witness->ca, ca_bytes);
+		kept->wait_ms = witness->wait_ms;
 		kept->used_ms = witness->now_ms;
 		kept = atomic_exchange(&idle_route, kept);
 	}
@@ -282,11 +295,12 @@ static bool call_on_kept(const struct witness_call *witness, const struct hub_ca
 	if (witness->is_poll && witness->now_ms - kept->opened_ms >= KEPT_MS_MAX)
 		close_channel(&kept->channel);
 	if (!kept->channel.grpc) {
+		call.wait_ms = kept->wait_ms;
 		/* This policy has one connection, and does not reconnect between calls. */
 		kept->channel = open_channel(&call, "pick_first");
 		kept->opened_ms = witness->now_ms;
 	}
-	call_on(&call, kept->channel, outgoing_call_deadline(call.wait_ms));
+	call_on(&call, kept->channel, deadline_of(&call));
 	route_fini(&call.route);
 	channel_sockets_sample(kept->channel.sockets); /* counts the traffic */
 	kept->used_ms = witness->now_ms;
@@ -302,6 +316,7 @@ enum err join_call_witness(const struct witness_call *witness, struct buffer *an
 	struct hub_call call = {.method = ENROL_METHOD,
 				.ca = witness->ca,
 				.wait_ms = witness->wait_ms,
+				.is_over = witness->is_over,
 				.request = witness->request,
 				.answer = answer};
 

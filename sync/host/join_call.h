@@ -19,7 +19,7 @@ enum err join_call(const char *address, struct bytes ca_pem, struct bytes reques
 		   struct buffer *answer, char problem[ENROL_PROBLEM_BYTES]);
 
 /* The same with a timeout.  Above one second, it applies to the lookup and to the connection
- * separately.  The call ends early once is_over, which may be NULL, is true. */
+ * separately, and the call ends early once is_over, which may be NULL, is true. */
 enum err join_call_within(int64_t wait_ms, const atomic_bool *is_over, const char *address,
 			  struct bytes ca_pem, struct bytes request, struct buffer *answer,
 			  char problem[ENROL_PROBLEM_BYTES]);
@@ -30,6 +30,7 @@ struct witness_call {
 	struct bytes request; /* may be sent twice */
 	int64_t wait_ms;      /* for each of the two attempts */
 	int64_t now_ms;	      /* monotonic */
+	const atomic_bool *is_over;
 	bool is_poll;
 };
 

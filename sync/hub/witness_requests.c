@@ -13,6 +13,7 @@
 
 #define QUESTION_BYTES_MAX 2048
 #define WAIT_MS 1000
+#define SLOW_WAIT_MS 5000 /* for the handshakes at a round trip of one second */
 #define MARK "kedge witness 1\n"
 
 /* --- the hub ---------------------------------------------------------------------------------- */
@@ -152,55 +153,75 @@ static bool is_poll(struct bytes question)
 	return is_look;
 }
 
-/* A failover waits for the answer, so each request tries only one of the fallbacks, in turn. */
-static enum err call_hub(const struct address_book *book, struct witness_call *call,
-			 struct buffer *answer, char problem[SYNC_PROBLEM_BYTES])
+static enum err call_addresses(const struct address_book *book, size_t turn,
+			       const struct witness_call *call, struct buffer *answer,
+			       char problem[SYNC_PROBLEM_BYTES])
 {
-	static atomic_size_t turn;
 	size_t fallback_count = book->all.count - book->preferred_count;
 	char ignored[ENROL_PROBLEM_BYTES];
 	enum err e = ERR_TIMEOUT;
 
-	/* Only the address that a vote tries first gets a connection that stays open. */
-	call->address = book->all.at[0];
 	if (book->preferred_count)
 		e = join_call_witness(call, answer, problem);
 	for (size_t i = 1; e && i < book->preferred_count; i++)
-		e = join_call_within(WAIT_MS, NULL, book->all.at[i], bytes_of_string(call->ca),
-				     call->request, answer, problem);
+		e = join_call_within(call->wait_ms, call->is_over, book->all.at[i],
+				     bytes_of_string(call->ca), call->request, answer, problem);
 	if (!e || !fallback_count)
 		return e;
-	e = join_call_within(WAIT_MS, NULL,
-			     book->all.at[book->preferred_count + turn % fallback_count],
-			     bytes_of_string(call->ca), call->request, answer, ignored);
+	return join_call_within(call->wait_ms, call->is_over,
+				book->all.at[book->preferred_count + turn % fallback_count],
+				bytes_of_string(call->ca), call->request, answer, ignored);
+}
+
+/* A failover waits for the answer.  Every address therefore gets a short attempt before any gets a
+ * long one, and each request tries only one of the fallbacks, in turn. */
+static enum err call_hub(const struct address_book *book, struct witness_call *call,
+			 struct buffer *answer, char problem[SYNC_PROBLEM_BYTES])
+{
+	static atomic_size_t turn;
+	char cause[SYNC_PROBLEM_BYTES] = "";
+	enum err e;
+
+	/* Only the address that a vote tries first gets a connection that stays open. */
+	call->address = book->all.at[0];
+	e = call_addresses(book, turn, call, answer, problem);
+	/* More time does not help if the attempts have failed at once. */
+	if (e && daemon_now_ms() - call->now_ms >= WAIT_MS / 2) {
+		call->wait_ms = SLOW_WAIT_MS;
+		e = call_addresses(book, turn, call, answer, cause);
+		if (!e || !call->is_over || !*call->is_over)
+			memcpy(problem, cause, sizeof(cause));
+	}
 	if (e)
 		turn++;
 	return e;
 }
 
-bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question,
+bool sync_ask_witness(const struct witness_asker *asker, struct bytes question,
 		      struct buffer *answer, char problem[SYNC_PROBLEM_BYTES])
 {
 	struct buffer request = BUFFER_INIT(QUESTION_BYTES_MAX);
 	struct enrol_credentials pem = {0};
 	struct enrol_identity identity = {.hub_count = 0};
 	struct enrol_self *self = NULL;
-	struct witness_call call = {
-		.wait_ms = WAIT_MS, .now_ms = daemon_now_ms(), .is_poll = is_poll(question)};
+	struct witness_call call = {.wait_ms = WAIT_MS,
+				    .is_over = asker->must_hurry,
+				    .now_ms = daemon_now_ms(),
+				    .is_poll = is_poll(question)};
 	struct address_book book;
-	enum err e = enrol_self_open(data_dir, &self, problem);
+	enum err e = enrol_self_open(asker->data_dir, &self, problem);
 
 	if (!e && !self)
 		e = daemon_say(problem, "cannot use the hub as the witness: this member has not"
 					" joined a hub. Run `kedge join -` first");
 	if (!e &&
 	    !(enrol_self_credentials(self, &pem) && buffer_append(&request, BYTES_LITERAL(MARK)) &&
-	      buffer_append(&request, bytes_of(&pair, sizeof(pair))) &&
-	      buffer_append(&request, question) && append_claim(data_dir, &request)))
+	      buffer_append(&request, bytes_of(&asker->pair, sizeof(asker->pair))) &&
+	      buffer_append(&request, question) && append_claim(asker->data_dir, &request)))
 		e = daemon_say(problem, "out of memory");
 	if (!e) {
 		enrol_self_identity(self, &identity);
-		address_book_load(data_dir, &identity, &book);
+		address_book_load(asker->data_dir, &identity, &book);
 		call.ca = pem.ca;
 		call.request = buffer_bytes(&request);
 		e = call_hub(&book, &call, answer, problem);

@@ -13,6 +13,8 @@
 
 #include "sync/host/daemon.h"
 
+#include <stdatomic.h>
+
 struct link_reply;
 struct sync_hub;
 
@@ -27,9 +29,16 @@ enum witness_sender {
 typedef bool sync_witness_fn(void *context, struct bytes question, enum witness_sender sender,
 			     struct buffer *answer);
 
+struct witness_asker {
+	const char *data_dir;
+	uint64_t pair;
+	const atomic_bool *must_hurry; /* may be NULL */
+};
+
 /* Sends a member's witness request to its hub, with the site's certificates.  Waits a second for
- * each preferred address of the hub, and for one fallback.  Any thread may call it. */
-bool sync_ask_witness(const char *data_dir, uint64_t pair, struct bytes question,
+ * each preferred address of the hub, and for one fallback.  If that is not enough, it tries them
+ * again with more time, until must_hurry is true.  Any thread may call it. */
+bool sync_ask_witness(const struct witness_asker *asker, struct bytes question,
 		      struct buffer *answer, char problem[SYNC_PROBLEM_BYTES]);
 
 /* Answers an Enrol request if it is a witness request.  Returns false for any other request. */

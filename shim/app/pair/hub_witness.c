@@ -208,10 +208,13 @@ void hub_witness_free(struct hub_witness *witness)
 
 /* --- a member's route to its hub -------------------------------------------------------------- */
 
-bool hub_witness_ask(void *context, struct bytes question, struct buffer *answer, char *problem)
+bool hub_witness_ask(void *context, struct bytes question, const atomic_bool *must_hurry,
+		     struct buffer *answer, char *problem)
 {
 	const struct program *program = context;
+	const struct witness_asker asker = {.data_dir = program->config.data_dir,
+					    .pair = pair_number(program->pair),
+					    .must_hurry = must_hurry};
 
-	return sync_ask_witness(program->config.data_dir, pair_number(program->pair), question,
-				answer, problem);
+	return sync_ask_witness(&asker, question, answer, problem);
 }

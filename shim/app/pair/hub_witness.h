@@ -19,6 +19,7 @@ enum err hub_witness_new(struct program *program);
 void hub_witness_free(struct hub_witness *witness);
 
 /* A witness_route_fn; context is the program. */
-bool hub_witness_ask(void *context, struct bytes question, struct buffer *answer, char *problem);
+bool hub_witness_ask(void *context, struct bytes question, const atomic_bool *must_hurry,
+		     struct buffer *answer, char *problem);
 
 #endif

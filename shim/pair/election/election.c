@@ -173,6 +173,11 @@ void election_vote_result(struct election *election, enum vote_result answer, ui
 	election->refused = answer == VOTE_DENIED && !election->connected;
 }
 
+void election_vote_is_overdue(struct election *election)
+{
+	election->is_unanswered = !election->connected;
+}
+
 void election_polled(struct election *election, bool is_there)
 {
 	if (!election->facts.in_sync)

@@ -197,6 +197,8 @@ void election_peer_caught_up(struct election *election, bool peer_caught_up);
 
 /* epoch: the epoch for which the vote was requested.  Late replies are handled safely. */
 void election_vote_result(struct election *election, enum vote_result answer, uint64_t epoch);
+/* The reply may still arrive, but the policy `available` does not wait for it. */
+void election_vote_is_overdue(struct election *election);
 /* The witness has just replied that it does not know the pair.  It accepts the resulting
  * registration only if it has not restarted in between. */
 void election_witness_is_new(struct election *election);

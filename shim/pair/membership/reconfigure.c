@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STAGE_MS 10000 /* a probe may wait a second each for several addresses */
+#define STAGE_MS 10000 /* a probe of a slow or silent hub takes about five seconds */
 #define NOT_IN_SYNC                                                                                \
 	"both members must be connected and in sync. Check `kedge pair status` and try again"
 #define UNCONFIRMED                                                                                \

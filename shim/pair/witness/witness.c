@@ -73,7 +73,8 @@ static bool ask_by_route(const struct witness_endpoint *witness,
 {
 	struct buffer answer = BUFFER_INIT(WITNESS_MESSAGE_BYTES_MAX);
 	uint8_t packed[WITNESS_MESSAGE_BYTES_MAX];
-	bool ok = witness->route(witness->route_context, pack(request, packed), &answer, problem);
+	bool ok = witness->route(witness->route_context, pack(request, packed), witness->must_hurry,
+				 &answer, problem);
 
 	if (ok && !unpack(buffer_bytes(&answer), reply))
 		ok = refuse(problem, witness->address, "the response is malformed");
@@ -161,6 +162,7 @@ struct witness_client {
 	witness_answered_fn *on_answer;
 	void *context;
 	struct loop_task task;
+	atomic_bool must_hurry;
 	pthread_mutex_t lock; /* guards all below */
 	bool busy;	      /* the thread is running, or its result is posted to the loop */
 	bool asking;	      /* the thread is running */
@@ -222,6 +224,7 @@ enum err witness_client_new(struct loop *loop, const struct witness_endpoint *wi
 		return fault(ERR_NOMEM, "the witness client");
 	client->loop = loop;
 	client->witness = *witness;
+	client->witness.must_hurry = &client->must_hurry;
 	client->on_answer = on_answer;
 	client->context = context;
 	client->task.fn = deliver;
@@ -240,6 +243,7 @@ bool witness_client_ask(struct witness_client *client, const struct witness_requ
 	is_free = !client->busy;
 	if (is_free) {
 		client->request = *request;
+		client->must_hurry = false;
 		pthread_attr_init(&detached);
 		pthread_attr_setdetachstate(&detached, PTHREAD_CREATE_DETACHED);
 		is_free = !pthread_create(&thread, &detached, ask, client);
@@ -250,12 +254,18 @@ bool witness_client_ask(struct witness_client *client, const struct witness_requ
 	return is_free;
 }
 
+void witness_client_hurry(struct witness_client *client)
+{
+	client->must_hurry = true;
+}
+
 void witness_client_free(struct witness_client *client)
 {
 	bool is_last;
 
 	if (!client)
 		return;
+	witness_client_hurry(client);
 	pthread_mutex_lock(&client->lock);
 	client->is_gone = true;
 	is_last = !client->busy;

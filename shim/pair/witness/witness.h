@@ -16,19 +16,23 @@
 #include "shim/net/loop.h"
 #include "shim/pair/witness/witness_votes.h"
 
+#include <stdatomic.h>
+
 #define WITNESS_WAIT_MS 1000
 #define WITNESS_MESSAGE_BYTES_MAX 1024
 
 /* An alternative to a direct TLS connection.  Sends a WitnessQuestion, and appends the
- * WitnessAnswer if it arrives within about WITNESS_WAIT_MS. Any thread. */
-typedef bool witness_route_fn(void *context, struct bytes request, struct buffer *answer,
-			      char problem[PAIR_PROBLEM_BYTES]);
+ * WitnessAnswer.  An attempt lasts longer than WITNESS_WAIT_MS only until must_hurry, which may be
+ * NULL, is true.  Any thread. */
+typedef bool witness_route_fn(void *context, struct bytes request, const atomic_bool *must_hurry,
+			      struct buffer *answer, char problem[PAIR_PROBLEM_BYTES]);
 
 struct witness_endpoint {
 	char address[PAIR_ADDRESS_BYTES];   /* host:port */
 	uint8_t key[KEY_FINGERPRINT_BYTES]; /* zeroed: accept any key, and store it here */
 	witness_route_fn *route;	    /* NULL: connect to `address` */
 	void *route_context;
+	const atomic_bool *must_hurry; /* for the route */
 };
 
 /* False: the witness did not reply or has another key, and problem[] says why. */
@@ -48,6 +52,8 @@ enum err witness_client_new(struct loop *loop, const struct witness_endpoint *wi
 			    struct witness_client **ret_client);
 /* Returns false while another request is in progress. */
 bool witness_client_ask(struct witness_client *client, const struct witness_request *request);
+/* The request in progress stops waiting for a slow route.  Its callback still follows. */
+void witness_client_hurry(struct witness_client *client);
 /* No callback follows.  Call it on the loop, which must run its posted tasks before it is freed. */
 void witness_client_free(struct witness_client *client);
 

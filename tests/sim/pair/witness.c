@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* witness.c - shim/pair/witness/witness.h in the simulator: the real votes on a simulated disk.
  *
- * A request may arrive long after its member has timed out, and a reply may be lost. */
+ * A request may arrive long after its member has timed out, and a reply may be slow or lost. */
 #include "shim/pair/witness/witness.h"
 
 #include "shim/pair/pair_internal.h"
@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #define WAY_MS_MAX 20
+#define SLOW_MS_MAX 10000
 #define LATE_MS_MAX 30000
 
 struct witness_client {
@@ -19,6 +20,7 @@ struct witness_client {
 	struct witness_request question;
 	struct witness_reply reply;
 	bool is_busy, is_answered;
+	int64_t way_ms_max;
 	uint64_t number; /* of the request */
 };
 
@@ -115,11 +117,24 @@ enum err witness_client_new(struct loop *loop, const struct witness_endpoint *wi
 	return ERR_OK;
 }
 
+static void time_out(struct witness_client *caller, int64_t extra_ms)
+{
+	member_later_for(caller->member, DUE_WITNESS,
+			 (int64_t)member_lasts(caller->member, WITNESS_WAIT_MS) + extra_ms,
+			 caller->number);
+}
+
+void witness_client_hurry(struct witness_client *caller)
+{
+	time_out(caller, 0);
+}
+
 bool witness_client_ask(struct witness_client *caller, const struct witness_request *question)
 {
 	struct boxes *world = caller->member->world;
 	struct chance *chance = &caller->member->chance;
 	struct question_under_way *way;
+	int64_t slow_ms;
 
 	if (caller->is_busy)
 		return false;
@@ -128,8 +143,9 @@ bool witness_client_ask(struct witness_client *caller, const struct witness_requ
 	caller->is_answered = false;
 	caller->question = *question;
 	caller->number = ++world->last_question;
-	member_later_for(caller->member, DUE_WITNESS,
-			 (int64_t)member_lasts(caller->member, WITNESS_WAIT_MS), caller->number);
+	slow_ms = chance_one_in(chance, 10) ? SLOW_MS_MAX : 0;
+	caller->way_ms_max = WAY_MS_MAX + slow_ms / 2;
+	time_out(caller, slow_ms);
 	way = malloc(sizeof(*way));
 	assert(way);
 	*way = (struct question_under_way){
@@ -143,7 +159,8 @@ bool witness_client_ask(struct witness_client *caller, const struct witness_requ
 		return true;
 	}
 	boxes_later_with(world, DUE_QUESTION,
-			 chance_between(chance, 0, way->is_late ? LATE_MS_MAX : WAY_MS_MAX), way);
+			 chance_between(chance, 0, way->is_late ? LATE_MS_MAX : caller->way_ms_max),
+			 way);
 	return true;
 }
 
@@ -162,7 +179,8 @@ void witness_handle_request(struct boxes *world, void *data)
 	    caller->number == way->number && !chance_one_in(&world->chance, 50)) {
 		caller->reply = reply;
 		caller->is_answered = true;
-		member_later_for(member, DUE_WITNESS, chance_between(&world->chance, 0, WAY_MS_MAX),
+		member_later_for(member, DUE_WITNESS,
+				 chance_between(&world->chance, 0, caller->way_ms_max),
 				 way->number);
 	}
 	free(way);

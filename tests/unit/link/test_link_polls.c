@@ -138,6 +138,25 @@ static void test_a_poll_survives_the_loss_of_its_connection(void **state)
 	proxy_stop(&proxy);
 }
 
+static void test_a_route_reconnects_with_the_time_that_it_has_needed(void **state)
+{
+	(void)state;
+	join_call_close_kept();
+	assert_int_equal(ask(POLL), 1);
+	call.wait_ms = 0;
+	assert_int_equal(ask(POLL), 1);
+}
+
+static void test_a_long_attempt_can_be_cancelled(void **state)
+{
+	static const atomic_bool is_over = true;
+
+	(void)state;
+	join_call_close_kept();
+	call.is_over = &is_over;
+	assert_int_equal(ask(VOTE), FAILS);
+}
+
 static bool has_one_connection(void *context)
 {
 	(void)context;
@@ -165,6 +184,8 @@ int main(void)
 		TEST(test_rare_polls_keep_no_connection),
 		TEST(test_another_ca_needs_another_connection),
 		TEST(test_a_poll_survives_the_loss_of_its_connection),
+		TEST(test_a_route_reconnects_with_the_time_that_it_has_needed),
+		TEST(test_a_long_attempt_can_be_cancelled),
 		TEST(test_a_crowded_hub_keeps_no_connection),
 	};
 

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_slow_witness.c - what a member does while a request to its witness is in progress. */
+#include "shim/pair/pair_witness.h"
+#include "shim/pair/transport/transport_internal.h"
+
+#include <semaphore.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#define GRANTED BYTES_LITERAL("\x08\x01")
+#define NO_ANSWER BYTES_LITERAL("")
+
+static struct pair_core core;
+static struct pair_witness witness;
+static struct transport transport;
+static sem_t has_begun, may_end;
+static const atomic_bool *is_hurried;
+static struct bytes next_answer;
+static bool has_decided;
+
+static bool ask_hub(void *context, struct bytes request, const atomic_bool *must_hurry,
+		    struct buffer *answer, char problem[PAIR_PROBLEM_BYTES])
+{
+	(void)context;
+	(void)request;
+	problem[0] = 0;
+	is_hurried = must_hurry;
+	sem_post(&has_begun);
+	sem_wait(&may_end);
+	return next_answer.size && buffer_append(answer, next_answer);
+}
+
+static void decide(struct pair_core *unused)
+{
+	(void)unused;
+	has_decided = true;
+}
+
+static void end_request(struct bytes answer)
+{
+	next_answer = answer;
+	sem_post(&may_end);
+	for (has_decided = false; !has_decided; usleep(1000))
+		loop_turn(core.loop);
+}
+
+static int set_up(void **state)
+{
+	(void)state;
+	core = (struct pair_core){
+		.hooks.ask_hub = ask_hub,
+		.state.member = {.witness = PAIR_HUB, .requested_epoch = 1, .nonce = 1},
+		.transport = &transport,
+		.decide = decide,
+		.lock = PTHREAD_MUTEX_INITIALIZER};
+	witness = (struct pair_witness){.core = &core};
+	election_init(&core.election, 0, &(struct election_facts){.epoch = 1, .in_sync = true}, 1);
+	sem_init(&has_begun, 0, 0);
+	sem_init(&may_end, 0, 0);
+	assert_int_equal(loop_new(&core.loop), ERR_OK);
+	assert_int_equal(pair_witness_start(&witness), ERR_OK);
+	loop_timer_stop(&witness.poll_timer);
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	pair_witness_stop(&witness);
+	loop_free(core.loop);
+	return 0;
+}
+
+static void test_a_vote_does_not_wait_for_a_slow_poll(void **state)
+{
+	(void)state;
+	pair_witness_poll(&witness);
+	sem_wait(&has_begun);
+	pair_witness_withdraw_vote(&witness);
+	assert_false(*is_hurried);
+	pair_witness_request_vote(&witness);
+	assert_true(*is_hurried);
+	assert_false(core.election.is_unanswered);
+	end_request(NO_ANSWER);
+	assert_true(witness.is_voting);
+	assert_false(*is_hurried);
+	end_request(GRANTED);
+	assert_int_equal(core.election.granted, 2);
+}
+
+static void test_an_overdue_vote_counts_as_unanswered_until_its_reply(void **state)
+{
+	(void)state;
+	pair_witness_request_vote(&witness);
+	sem_wait(&has_begun);
+	pair_witness_request_vote(&witness);
+	assert_true(core.election.is_unanswered);
+	assert_false(*is_hurried);
+	end_request(GRANTED);
+	assert_false(core.election.is_unanswered);
+	assert_int_equal(core.election.granted, 2);
+	assert_false(witness.is_voting);
+}
+
+static void test_a_withdrawn_vote_is_not_repeated(void **state)
+{
+	(void)state;
+	pair_witness_request_vote(&witness);
+	sem_wait(&has_begun);
+	pair_witness_request_vote(&witness);
+	election_connected(&core.election, 1);
+	pair_witness_withdraw_vote(&witness);
+	assert_true(*is_hurried);
+	end_request(NO_ANSWER);
+	assert_false(witness.is_voting);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(test_a_vote_does_not_wait_for_a_slow_poll),
+		TEST(test_an_overdue_vote_counts_as_unanswered_until_its_reply),
+		TEST(test_a_withdrawn_vote_is_not_repeated),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
