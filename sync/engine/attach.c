@@ -66,13 +66,14 @@ static enum err run_detach(struct job *base, struct space_apply *apply)
 	return ERR_OK;
 }
 
-/* A full disk or a full queue refuses it: the next tick tries again.  A store that has stopped
- * calls no hook. */
+/* A full disk or a full queue refuses it: the next tick tries again.  If the store has stopped,
+ * the hook keeps the stamper, which must therefore live until stampers_free(). */
 static void detach_done(struct job *base, enum err e)
 {
 	struct engine *engine = base->engine;
 
-	if (e == ERR_STOPPED || !engine->stamper->is_attached)
+	(void)e;
+	if (!engine->stamper->is_attached)
 		engine_enter(engine, PHASE_STOPPED);
 }
 

@@ -849,9 +849,28 @@ static void test_a_twin_that_starts_late_after_a_restore_gets_its_writes_back(vo
 	rig_free(&rig);
 }
 
+/* A deposed leader stops its store and its engines at the same time. */
+static void test_a_stopped_store_keeps_the_stamper(void **state)
+{
+	struct engine_rig rig;
+	struct rig_site *site = &rig.sites[1];
+
+	(void)state;
+	rig_new_twin(&rig, 1, 1);
+	rig_settle(&rig);
+	assert_non_null(site->hub);
+	site->refusal = ERR_STOPPED;
+	site->refused = 1;
+	engine_stop(site->engine);
+	assert_int_equal(site->refused, 0);
+	assert_false(engine_is_stopped(site->engine));
+	rig_free(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_stopped_store_keeps_the_stamper),
 		cmocka_unit_test(test_each_key_finds_its_own_stamper),
 		cmocka_unit_test(test_one_has_what_no_space_holds),
 		cmocka_unit_test(test_spaces_do_not_overlap),
