@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <sys/time.h>
@@ -141,6 +142,8 @@ int connect_next(struct connect_targets *targets, int wait_ms, const char **ret_
 	targets->count--;
 	for (size_t i = (size_t)winner; i < targets->count; i++)
 		targets->untried[i] = targets->untried[i + 1];
+	/* Otherwise a request waits for one more round trip after its TLS handshake. */
+	setsockopt(race.attempts[winner].fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
 	if (wait_ms > 0)
 		set_timeouts(race.attempts[winner].fd, wait_ms);
 	return race.attempts[winner].fd;

@@ -3,7 +3,6 @@
 
 #include "shim/net/connect.h"
 
-#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <unistd.h>
@@ -61,7 +60,6 @@ int https_request(const struct https_client *client, const char *target, struct 
 
 	if (fd < 0)
 		return 0;
-	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
 	context = SSL_CTX_new(TLS_client_method());
 	tls = context && load_files(context, client) ? SSL_new(context) : NULL;
 	if (client->before_handshake)
