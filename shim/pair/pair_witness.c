@@ -42,6 +42,12 @@ static uint64_t nonce_for(struct pair_witness *witness, uint64_t epoch)
 	return 0;
 }
 
+static void hurry(struct pair_witness *witness)
+{
+	witness->is_hurried = true;
+	witness_client_hurry(witness->client);
+}
+
 static void send_request(struct pair_witness *witness, enum witness_request_kind kind, uint64_t run)
 {
 	struct witness_request request = {
@@ -64,12 +70,13 @@ static void send_request(struct pair_witness *witness, enum witness_request_kind
 	}
 	if (witness_client_ask(witness->client, &request)) {
 		witness->is_voting = kind == WITNESS_VOTE;
+		witness->is_hurried = false;
 		return;
 	}
 	if (kind == WITNESS_VOTE && witness->is_voting)
 		election_vote_is_overdue(&witness->core->election);
 	else if (kind == WITNESS_VOTE)
-		witness_client_hurry(witness->client);
+		hurry(witness);
 	/* Another request is in progress.  This one is sent when that has finished or timed out. */
 	witness->wants_vote |= kind == WITNESS_VOTE;
 	witness->wants_registration |= kind == WITNESS_REGISTER && run;
@@ -151,7 +158,8 @@ static void on_answer(void *context, const struct witness_request *request,
 		note_epoch(witness, reply);
 	if (is_unknown && !reply->text[0])
 		problem = "the pair is not registered at the witness yet";
-	publish_contact(witness, reply, reply && reply->text[0] ? reply->text : problem);
+	if (reply || !witness->is_hurried)
+		publish_contact(witness, reply, reply && reply->text[0] ? reply->text : problem);
 	if (request->kind == WITNESS_VOTE && witness->core->state.member.is_change_pending)
 		election_vote_result(&witness->core->election, VOTE_UNANSWERED, request->epoch + 1);
 	else if (request->kind == WITNESS_VOTE)
@@ -202,7 +210,7 @@ void pair_witness_request_vote(struct pair_witness *witness)
 void pair_witness_withdraw_vote(struct pair_witness *witness)
 {
 	if (witness->is_voting)
-		witness_client_hurry(witness->client);
+		hurry(witness);
 }
 
 /* A leader reports each new epoch, so that the witness can expose a member that is restored to an

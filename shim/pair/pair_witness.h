@@ -25,7 +25,8 @@ struct pair_witness {
 	unsigned polls_to_skip;
 	unsigned failures;    /* consecutive requests without a good reply */
 	uint64_t connections; /* pair_hooks.metered_connections at the last poll */
-	bool is_voting; /* the request in progress asks for a vote */
+	bool is_voting;	 /* the request in progress asks for a vote */
+	bool is_hurried; /* its failure would say nothing about the witness */
 	/* Requests to send when the request in progress has finished. */
 	bool wants_vote, wants_registration, wants_poll;
 };

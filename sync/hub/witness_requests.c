@@ -179,7 +179,6 @@ static enum err call_hub(const struct address_book *book, struct witness_call *c
 			 struct buffer *answer, char problem[SYNC_PROBLEM_BYTES])
 {
 	static atomic_size_t turn;
-	char cause[SYNC_PROBLEM_BYTES] = "";
 	enum err e;
 
 	/* Only the address that a vote tries first gets a connection that stays open. */
@@ -188,9 +187,7 @@ static enum err call_hub(const struct address_book *book, struct witness_call *c
 	/* More time does not help if the attempts have failed at once. */
 	if (e && daemon_now_ms() - call->now_ms >= WAIT_MS / 2) {
 		call->wait_ms = SLOW_WAIT_MS;
-		e = call_addresses(book, turn, call, answer, cause);
-		if (!e || !call->is_over || !*call->is_over)
-			memcpy(problem, cause, sizeof(cause));
+		e = call_addresses(book, turn, call, answer, problem);
 	}
 	if (e)
 		turn++;

@@ -16,7 +16,6 @@ static bool ask_witness(struct probe *probe)
 			snprintf(probe->error, sizeof(probe->error), "the witness did not answer");
 		return false;
 	}
-	probe->error[0] = 0; /* an earlier address of a hub may have failed */
 	if (probe->reply.kind != REPLY_REFUSED)
 		return true;
 	snprintf(probe->error, sizeof(probe->error), "the witness at %s refused: %s",

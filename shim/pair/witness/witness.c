@@ -76,6 +76,8 @@ static bool ask_by_route(const struct witness_endpoint *witness,
 	bool ok = witness->route(witness->route_context, pack(request, packed), witness->must_hurry,
 				 &answer, problem);
 
+	if (ok)
+		problem[0] = 0; /* An earlier address may have failed. */
 	if (ok && !unpack(buffer_bytes(&answer), reply))
 		ok = refuse(problem, witness->address, "the response is malformed");
 	buffer_fini(&answer);

@@ -6,11 +6,13 @@
 #include <semaphore.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #define GRANTED BYTES_LITERAL("\x08\x01")
+#define SILENT "the first address is silent"
 #define NO_ANSWER BYTES_LITERAL("")
 
 static struct pair_core core;
@@ -26,7 +28,7 @@ static bool ask_hub(void *context, struct bytes request, const atomic_bool *must
 {
 	(void)context;
 	(void)request;
-	problem[0] = 0;
+	snprintf(problem, PAIR_PROBLEM_BYTES, SILENT);
 	is_hurried = must_hurry;
 	sem_post(&has_begun);
 	sem_wait(&may_end);
@@ -118,6 +120,21 @@ static void test_a_withdrawn_vote_is_not_repeated(void **state)
 	assert_false(witness.is_voting);
 }
 
+static void test_only_a_complete_failure_is_reported(void **state)
+{
+	(void)state;
+	pair_witness_request_vote(&witness);
+	pair_witness_withdraw_vote(&witness);
+	end_request(NO_ANSWER);
+	assert_string_equal(core.status.witness_problem, "");
+	pair_witness_poll(&witness);
+	end_request(NO_ANSWER);
+	assert_string_equal(core.status.witness_problem, SILENT);
+	pair_witness_poll(&witness);
+	end_request(GRANTED);
+	assert_string_equal(core.status.witness_problem, "");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -126,6 +143,7 @@ int main(void)
 		TEST(test_a_vote_does_not_wait_for_a_slow_poll),
 		TEST(test_an_overdue_vote_counts_as_unanswered_until_its_reply),
 		TEST(test_a_withdrawn_vote_is_not_repeated),
+		TEST(test_only_a_complete_failure_is_reported),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
