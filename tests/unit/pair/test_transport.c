@@ -373,6 +373,12 @@ static void test_a_wrong_key_is_refused_in_words(void **state)
 	rig_until(are_linked, scene, "no session");
 	member_stop(&scene->members[0]);
 	pair_keys_make(&others);
+	/* Like the member that it replaces, the caller must be the one that begins a session. */
+	while (memcmp(others.fingerprint[0], scene->keys.fingerprint[1], KEY_FINGERPRINT_BYTES) >
+	       0) {
+		pair_keys_free(&others);
+		pair_keys_make(&others);
+	}
 	memcpy(others.fingerprint[1], scene->keys.fingerprint[1], KEY_FINGERPRINT_BYTES);
 	member_start(&scene->members[0], &others, 0, 0, &scene->cables[0].port, 1);
 	rig_until(is_unknown_or_linked, &scene->members[0], "the caller gets no answer");
