@@ -61,6 +61,12 @@ class Machine:
     def is_running(self):
         return self.process.poll() is None
 
+    def require_no_assertion(self):
+        """A scenario that stops or restarts a server would not notice that the server has aborted."""
+        lines = self.log.read_bytes().splitlines() if self.log.is_file() else []
+        failed = [line for line in lines if b": Assertion `" in line]
+        require(f"no assertion fails at {self.log.stem}: {failed}", not failed)
+
     def stop(self):
         self.process.terminate()
         self.process.wait(60)
@@ -407,6 +413,8 @@ def run(work, functions, scenario):
     site = Site(pathlib.Path(work, scenario.replace(":", "-").replace("/", "-")))
     try:
         functions[name](site, *arguments)
+        for machine in site.machines:
+            machine.require_no_assertion()
         return "passed"
     except Skipped as reason:
         print(f"skipped: {scenario}: {reason}", flush=True)
