@@ -63,7 +63,7 @@ part pair_settings bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests
 part pair_cluster tests/pair/cluster.sh
 part pair_conditions tests/pair/conditions.sh
 part witness tests/pair/witness.py build/kedge
-part pair_slow_hub tests/pair/slow_hub.py build/kedge
+part pair_hub_witness tests/pair/hub_witness.py build/kedge
 part doctor tests/cli/doctor.sh
 part doctor_distributions tests/cli/distributions.sh
 part k3s_network tests/cli/k3s_network.sh

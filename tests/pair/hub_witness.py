@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""slow_hub.py KEDGE [SCENARIO...] : a pair whose witness is a hub behind a slow uplink."""
+"""hub_witness.py KEDGE [SCENARIO...] : a pair whose witness is a hub behind a slow uplink."""
 import contextlib
 import pathlib
 import queue
