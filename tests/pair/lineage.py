@@ -42,6 +42,22 @@ def deleted_database(site, first):
     require("nobody is said to be restored", "restored" not in a.incidents())
 
 
+def stopped_during_copy(site):
+    """A full copy ends with a restart, which must not outlast the operator's SIGTERM."""
+    _, b = site.create()
+    for _ in range(5):
+        b.stop()
+        b.delete_database()
+        with open(b.log) as log:
+            log.read()
+            b.start()
+            require("the copy begins", happens(lambda: "receiving a full copy" in log.read(), pause_s=0.0002))
+        b.stop()
+        require("the member stops cleanly", b.process.returncode == 0)
+        b.start()
+        site.serves("old")
+
+
 def old_image(site, first, disk="same"):
     """The peer waits, and has a write that the image lacks."""
     a, _ = site.create()
@@ -546,7 +562,7 @@ QUICK = """no_space ordinary_rejoins restored_witness clones_used_the_vote stale
     deferred_and_stop_while_waiting deferred_and_leader_returns_alone deferred_then_switched_off
     deferred_only_by_both:light-writes:light-writes deferred_only_by_both:pair-light-writes:light-writes
     deferred_only_by_follower deferred_at_a_site deferred_at_a_site_and_failover
-    old_member_returns_during_replacement""".split()
+    old_member_returns_during_replacement stopped_during_copy""".split()
 LONG = "promoted_hub many_restarts stale_member:available:75 deferred_at_an_idle_site".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK))

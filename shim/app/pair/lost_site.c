@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/pair/lost_site.h"
 
+#include "shim/app/runtime/stop_signals.h"
 #include "shim/base/log.h"
 #include "shim/pair/membership/unused_store.h"
 #include "shim/pair/repair/files.h"
 #include "sync/enrol/identity.h"
 
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -28,7 +28,7 @@ void lost_site_recover(struct program *program)
 	if (atomic_exchange(&program->restarts, true))
 		return;
 	log_warn("restarting kedge to recover the lost database from the hub");
-	kill(getpid(), SIGTERM);
+	stop_signals_end_run();
 }
 
 /* A corrupt database, even one that was set aside, may have writes that the hub lacks. */

@@ -9,6 +9,7 @@
 #include "shim/app/pair/paired_report.h"
 #include "shim/app/pair/settings_load.h"
 #include "shim/app/pair/sync_position.h"
+#include "shim/app/runtime/stop_signals.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
 #include "shim/base/plain.h"
@@ -21,7 +22,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -132,7 +132,6 @@ void paired_attach_port(struct program *program)
 
 /* --- stopping --------------------------------------------------------------------------------- */
 
-/* Signals only once, because a second signal would stay pending and end the restarted program. */
 static void on_restart(void *context, const char *why)
 {
 	struct program *program = context;
@@ -141,7 +140,7 @@ static void on_restart(void *context, const char *why)
 		return;
 	atomic_store(&program->restarts_for_disk, why == pair_restart_for_disk);
 	log_info("restarting kedge", LOG_STRING("why", why));
-	kill(getpid(), SIGTERM);
+	stop_signals_end_run();
 }
 
 static void on_repair(void *context)
@@ -273,8 +272,7 @@ static void on_fault(void *context, enum err e)
 	struct program *program = context;
 
 	atomic_store(&program->fault, (int)e);
-	if (!atomic_load(&program->restarts))
-		kill(getpid(), SIGTERM);
+	stop_signals_end_run();
 }
 
 bool paired_handle_fault(struct program *program, enum err e)

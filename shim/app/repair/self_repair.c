@@ -4,6 +4,7 @@
 #include "shim/app/pair/paired.h"
 #include "shim/app/repair/sync_recovery.h"
 #include "shim/app/runtime/program.h"
+#include "shim/app/runtime/stop_signals.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
 #include "shim/pair/repair/offline.h"
@@ -14,7 +15,6 @@
 #include "shim/store/db/read_error.h"
 #include "shim/store/load.h"
 
-#include <signal.h>
 #include <unistd.h>
 
 /* A value that the disk has zeroed looks like a placeholder, so those get one attempt too. */
@@ -35,7 +35,7 @@ void self_repair_consider(void *context, char obstacle[PROBLEM_BYTES])
 	if (atomic_exchange(&program->restarts, true))
 		return;
 	log_warn("restarting kedge to repair the database");
-	kill(getpid(), SIGTERM);
+	stop_signals_end_run();
 }
 
 void self_repair_remember(struct program *program)
@@ -110,20 +110,6 @@ static bool is_member(const char *data_dir)
 	return !access(path, F_OK);
 }
 
-/* A fault and the verifier may both have stopped the server.  The second signal would stay pending,
- * and end the restarted program.  An operator's signal is raised again with the code SI_QUEUE. */
-static void drop_own_signal(void)
-{
-	siginfo_t info;
-	sigset_t term;
-
-	sigemptyset(&term);
-	sigaddset(&term, SIGTERM);
-	if (sigtimedwait(&term, &info, &(struct timespec){0}) == SIGTERM &&
-	    (info.si_pid != getpid() || info.si_code == SI_QUEUE))
-		sigqueue(getpid(), SIGTERM, (union sigval){0});
-}
-
 static bool is_readable_again(const struct program *program)
 {
 	char problem[STORE_PROBLEM_BYTES];
@@ -134,7 +120,6 @@ static bool is_readable_again(const struct program *program)
 
 int self_repair_run(struct program *program, int status)
 {
-	drop_own_signal();
 	if (status == EXIT_OK && atomic_load(&program->recovers))
 		status = recover_pair(program);
 	else if (is_member(program->config.data_dir))

@@ -103,6 +103,7 @@ struct program {
 	bool loop_started;
 	enum err open_error;	/* of the store */
 	bool has_bad_sync_file; /* caused that error, so a repair of the database cannot help */
+	bool must_exit;		/* after SIGTERM or SIGINT, which override a restart */
 	atomic_bool restarts;	/* when it has ended: the pair wants that */
 	atomic_bool hands_over; /* ... but before, the lead goes to the other box as ever */
 	atomic_bool repairs;	/* ... and the corrupt database is repaired in between */

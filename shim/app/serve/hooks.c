@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* hooks.c - what store and server call back; for HTTP's paths see http_hooks.c. */
 #include "shim/app/pair/paired.h"
+#include "shim/app/runtime/stop_signals.h"
 #include "shim/app/serve/http_hooks.h"
 #include "shim/app/serve/internal.h"
 #include "shim/base/list.h"
 #include "shim/rpc/gateway.h"
-
-#include <signal.h>
-#include <unistd.h>
 
 /* --- what the layers below call back --- */
 
@@ -48,7 +46,7 @@ static void on_fault(void *context, enum err e)
 	if (paired_handle_fault(program, e))
 		return;
 	atomic_store(&program->fault, (int)e);
-	kill(getpid(), SIGTERM);
+	stop_signals_end_run();
 }
 
 /* net hands its hooks the context of the handlers, which is the rpc_server. */

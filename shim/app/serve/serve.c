@@ -9,6 +9,7 @@
 #include "shim/app/repair/self_repair.h"
 #include "shim/app/runtime/last_failure.h"
 #include "shim/app/runtime/program.h"
+#include "shim/app/runtime/stop_signals.h"
 #include "shim/app/runtime/unfinished_merge.h"
 #include "shim/app/serve/internal.h"
 #include "shim/app/serve/members.h"
@@ -188,7 +189,7 @@ static void reload(struct program *program)
 	systemd_notify(&program->systemd, "READY=1");
 }
 
-static int run(struct program *program, const sigset_t *signals)
+static int run(struct program *program)
 {
 	int number;
 
@@ -223,12 +224,14 @@ static int run(struct program *program, const sigset_t *signals)
 	timeout_extender_stop(&program->extender);
 	systemd_notify(&program->systemd, "READY=1");
 	startup_give_back();
-	while (!sigwait(signals, &number) && number == SIGHUP)
+	while ((number = stop_signals_wait()) == SIGHUP)
 		reload(program);
-	if (!atomic_load(&program->restarts)) /* the service goes on */
+	program->must_exit = number != 0;
+	if (program->must_exit || !atomic_load(&program->restarts))
 		systemd_notify(&program->systemd, "STOPPING=1");
 	timeout_extender_start(&program->extender, &program->systemd);
-	log_info("received signal; shutting down", LOG_STRING("signal", strsignal(number)));
+	if (program->must_exit)
+		log_info("received signal; shutting down", LOG_STRING("signal", strsignal(number)));
 	wait_queue_keys_stop(program->rpc.wait_queue_keys,
 			     program->loop); /* while a pair can still commit */
 	if ((!atomic_load(&program->restarts) || atomic_load(&program->hands_over)) &&
@@ -250,17 +253,6 @@ static void tune_malloc(void)
 	mallopt(M_TRIM_THRESHOLD, MALLOC_KEPT_BYTES);
 }
 
-/* Every thread inherits the mask, so that signals reach sigwait alone. */
-static void block_signals(sigset_t *signals)
-{
-	sigemptyset(signals);
-	sigaddset(signals, SIGTERM);
-	sigaddset(signals, SIGINT);
-	sigaddset(signals, SIGHUP);
-	pthread_sigmask(SIG_BLOCK, signals, NULL);
-	signal(SIGPIPE, SIG_IGN);
-}
-
 static void configure_log(const struct config *config)
 {
 	enum log_level level = LOG_INFO;
@@ -273,7 +265,6 @@ int serve_main(int arg_count, char **args)
 {
 	struct program *program = calloc(1, sizeof *program);
 	struct findings findings = {0};
-	sigset_t signals;
 	int status;
 
 	if (!program || !config_init(&program->config)) {
@@ -301,10 +292,11 @@ int serve_main(int arg_count, char **args)
 		proxy_configure(program->config.sync_proxy,
 				program->config.sync_proxy_credentials_file);
 		tune_malloc();
-		block_signals(&signals);
+		stop_signals_block();
 		log_writer_start();
 		config_say_warnings(&program->config, &findings);
-		status = self_repair_run(program, run(program, &signals));
+		status = self_repair_run(program, run(program));
+		stop_signals_drop_own();
 		timeout_extender_stop(&program->extender);
 		restart_backoff_record(&program->backoff, status == EXIT_FAULT ||
 								  status == EXIT_FAILED ||
@@ -313,7 +305,8 @@ int serve_main(int arg_count, char **args)
 	}
 	findings_fini(&findings);
 	config_fini(&program->config);
-	status = paired_restart(program, status);
+	if (!program->must_exit)
+		status = paired_restart(program, status);
 	free(program);
 	return status;
 }
