@@ -114,6 +114,7 @@ static bool is_alone(struct checkpoint *checkpoint)
 		return false;
 	checkpoint->is_folding = false;
 	checkpoint->folds++;
+	checkpoint->is_over_quota = failed && checkpoint->beside.conn.is_over_quota;
 	if (failed)
 		note_failure(checkpoint, failed);
 	if (checkpoint->has_begun_anew)

@@ -78,8 +78,7 @@ static void fold_wal(struct writer *writer)
 
 	if (err_is_passing(e))
 		obstacle_note(writer->store, e,
-			      writer->conn.is_over_quota ||
-				      writer->checkpoint.beside.conn.is_over_quota);
+			      writer->conn.is_over_quota || writer->checkpoint.is_over_quota);
 	else if (e)
 		obstacle_stop(writer->store, FAILED_WRITE, e);
 }
