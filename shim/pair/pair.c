@@ -260,6 +260,7 @@ static void on_tick(struct loop_timer *timer)
 	pthread_mutex_lock(&pair->core.lock);
 	pair->core.status.transport = transport;
 	pthread_mutex_unlock(&pair->core.lock);
+	pair_witness_tick(&pair->witness);
 	pair->core.hooks.on_tick(pair->core.hooks.context);
 }
 

@@ -80,9 +80,9 @@ struct pair_hooks {
 	enum err (*sync_writes_read)(struct store_reader *reader, int64_t after, int64_t last,
 				     struct arena *arena, struct bytes *ret_writes);
 	witness_route_fn *ask_hub; /* the route to the witness PAIR_HUB */
-	/* Set only if the link to the hub is metered.  Returns the number of sync connections that
-	 * this member has made to the hub. */
-	uint64_t (*metered_connections)(void *context);
+	/* Returns the number of sync connections that this member has made to the hub. */
+	uint64_t (*hub_connections)(void *context);
+	bool is_metered;		     /* the link to the hub */
 	char virtual_ip[PAIR_ADDRESS_BYTES]; /* see transport.h; "": none */
 	struct transport_receiver forward;   /* for TRANSPORT_FORWARD */
 	struct transport_receiver identity;  /* for TRANSPORT_IDENTITY */

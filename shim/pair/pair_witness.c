@@ -15,6 +15,7 @@
 /* Each poll is a TLS handshake.  Polls only reveal problems early; no vote relies on them. */
 #define METERED_SKIPS 59 /* one poll in 30 minutes */
 #define METERED_FAILING_SKIPS_MAX 19
+#define QUICK_POLLS 3
 #define POLL_FIRST_MS 3000
 #define CHANGE_PENDING \
 	"this member cannot fail over: it lost contact with the other member during `kedge pair" \
@@ -70,6 +71,7 @@ static void send_request(struct pair_witness *witness, enum witness_request_kind
 	}
 	if (witness_client_ask(witness->client, &request)) {
 		witness->is_voting = kind == WITNESS_VOTE;
+		witness->is_busy = true;
 		witness->is_hurried = false;
 		return;
 	}
@@ -127,11 +129,11 @@ static void note_epoch(struct pair_witness *witness, const struct witness_reply 
 	witness->wants_poll = true;
 }
 
-static void plan_metered_polls(struct pair_witness *witness, const struct witness_reply *reply)
+static void plan_polls(struct pair_witness *witness, const struct witness_reply *reply)
 {
 	if (reply && reply->kind != REPLY_UNKNOWN && reply->kind != REPLY_REFUSED &&
 	    !reply->text[0]) {
-		witness->failures = 0;
+		witness->failures = witness->quick_polls = 0;
 		witness->polls_to_skip = METERED_SKIPS;
 		return;
 	}
@@ -149,11 +151,11 @@ static void on_answer(void *context, const struct witness_request *request,
 	/* A slow reply also answers the repeated request that has waited for it. */
 	if (witness->is_voting && reply && request->epoch == witness->core->election.facts.epoch)
 		witness->wants_vote = false;
-	witness->is_voting = false;
+	witness->is_busy = witness->is_voting = false;
 	if (reply && !is_unknown && reply->epoch > witness->epoch)
 		witness->epoch = reply->epoch;
 
-	plan_metered_polls(witness, reply);
+	plan_polls(witness, reply);
 	if (reply)
 		note_epoch(witness, reply);
 	if (is_unknown && !reply->text[0])
@@ -234,17 +236,37 @@ void pair_witness_register(struct pair_witness *witness)
 		send_request(witness, WITNESS_REGISTER, witness->run);
 }
 
-/* A hub that has lost its votes has also lost the sync connection, so a reconnect causes a poll. */
+static bool is_hub(const struct pair_witness *witness)
+{
+	return !strcmp(witness->core->state.member.witness, PAIR_HUB);
+}
+
+/* A hub that has lost its votes has also lost the sync connection, and failover is impossible until
+ * the pair registers again.  The hub allows that only a moment after the site has reconnected. */
+void pair_witness_tick(struct pair_witness *witness)
+{
+	const struct pair_hooks *hooks = &witness->core->hooks;
+	uint64_t before = witness->connections;
+
+	if (!hooks->hub_connections || !is_hub(witness) || witness->is_busy)
+		return;
+	witness->connections = hooks->hub_connections(hooks->context);
+	if (witness->connections != before) {
+		witness->quick_polls = QUICK_POLLS;
+		witness->failures = 0;
+	}
+	if (!witness->quick_polls)
+		return;
+	witness->quick_polls--;
+	pair_witness_poll(witness);
+}
+
 static bool skips_poll(struct pair_witness *witness)
 {
 	const struct pair_core *core = witness->core;
-	uint64_t before = witness->connections;
 
-	if (!core->hooks.metered_connections || strcmp(core->state.member.witness, PAIR_HUB) != 0)
+	if (!core->hooks.is_metered || !is_hub(witness))
 		return false;
-	witness->connections = core->hooks.metered_connections(core->hooks.context);
-	if (witness->connections != before)
-		witness->polls_to_skip = witness->failures = 0;
 	if (!witness->polls_to_skip || core->election.role == PAIR_WAITING)
 		return false;
 	witness->polls_to_skip--;
@@ -314,7 +336,7 @@ void pair_witness_stop(struct pair_witness *witness)
 	loop_timer_stop(&witness->poll_timer);
 	witness_client_free(witness->client);
 	witness->client = NULL;
-	witness->is_voting = false;
+	witness->is_busy = witness->is_voting = false;
 }
 
 struct witness_setting witness_setting_of(const struct member_record *member)

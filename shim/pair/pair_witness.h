@@ -23,8 +23,11 @@ struct pair_witness {
 	uint64_t epoch; /* the highest epoch that the witness has reported */
 	/* For a hub behind a metered link. */
 	unsigned polls_to_skip;
-	unsigned failures;    /* consecutive requests without a good reply */
-	uint64_t connections; /* pair_hooks.metered_connections at the last poll */
+	unsigned failures; /* consecutive requests without a good reply */
+
+	uint64_t connections; /* pair_hooks.hub_connections at the last tick */
+	unsigned quick_polls; /* left until the hub has confirmed that it knows the pair */
+	bool is_busy;
 	bool is_voting;	 /* the request in progress asks for a vote */
 	bool is_hurried; /* its failure would say nothing about the witness */
 	/* Requests to send when the request in progress has finished. */
@@ -35,6 +38,8 @@ enum err pair_witness_start(struct pair_witness *witness);
 /* Call it when the stored state names another witness. */
 enum err pair_witness_restart(struct pair_witness *witness);
 void pair_witness_stop(struct pair_witness *witness);
+/* Call it every second. */
+void pair_witness_tick(struct pair_witness *witness);
 /* Call it when the members have connected. */
 void pair_witness_withdraw_vote(struct pair_witness *witness);
 

@@ -314,7 +314,8 @@ bool paired_open(struct program *program)
 		.sync_position_read = sync_position_read,
 		.sync_position_is_reached = program->sync ? sync_position_is_reached : NULL,
 		.ask_hub = hub_witness_ask,
-		.metered_connections = program->config.sync_metered ? count_connections : NULL,
+		.hub_connections = count_connections,
+		.is_metered = program->config.sync_metered,
 		.context = program,
 	};
 	enum err e = hub_witness_new(program);

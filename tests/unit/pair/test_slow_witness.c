@@ -135,6 +135,38 @@ static void test_only_a_complete_failure_is_reported(void **state)
 	assert_string_equal(core.status.witness_problem, "");
 }
 
+static uint64_t count_connections(void *context)
+{
+	return *(uint64_t *)context;
+}
+
+static int polls_in_ten_ticks(struct bytes answer)
+{
+	int count = 0;
+
+	for (int tick = 0; tick < 10; tick++) {
+		pair_witness_tick(&witness);
+		count += witness.is_busy;
+		if (witness.is_busy)
+			end_request(answer);
+	}
+	return count;
+}
+
+static void test_a_new_sync_connection_causes_a_few_polls(void **state)
+{
+	static uint64_t connections;
+
+	(void)state;
+	core.hooks.hub_connections = count_connections;
+	core.hooks.context = &connections;
+	assert_int_equal(polls_in_ten_ticks(GRANTED), 0);
+	connections++;
+	assert_int_equal(polls_in_ten_ticks(GRANTED), 1);
+	connections++;
+	assert_int_equal(polls_in_ten_ticks(NO_ANSWER), 3);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -144,6 +176,7 @@ int main(void)
 		TEST(test_an_overdue_vote_counts_as_unanswered_until_its_reply),
 		TEST(test_a_withdrawn_vote_is_not_repeated),
 		TEST(test_only_a_complete_failure_is_reported),
+		TEST(test_a_new_sync_connection_causes_a_few_polls),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
