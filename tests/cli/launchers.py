@@ -206,7 +206,7 @@ def test_left_over(work):
     launch.arguments = [a.format(**launch.places) for a in [*MEMBER, THREE]]
     launch.start()
     ok("with data, flags of three members do not matter", launch.until(lambda: health()(launch)))
-    ok("but are told", '"level":"warn"' in launch.log() and "names 3 members" in launch.log())
+    ok("but are told", launch.until(lambda: '"level":"warn"' in launch.log() and "names 3 members" in launch.log()))
     launch.stop()
     launch.arguments = [a.format(**launch.places) for a in LOST]
     launch.start()

@@ -3,8 +3,11 @@
 #include "tests/unit/enrol/enrol_rig.h"
 
 #include "sync/host/join_call.h"
+#include "tests/lib/uses_grpc.h"
 
 #include <netinet/in.h>
+#include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -24,22 +27,33 @@ static int listen_silently(char address[32])
 	return fd;
 }
 
+static atomic_bool is_over;
+
+static void *stop_at_connection(void *listener)
+{
+	poll(&(struct pollfd){.fd = *(int *)listener, .events = POLLIN}, 1, -1);
+	is_over = true;
+	return NULL;
+}
+
 static void test_who_stops_does_not_wait(void **state)
 {
 	struct buffer answer = BUFFER_INIT(1000);
 	char address[32], problem[ENROL_PROBLEM_BYTES] = "";
 	struct enrol_credentials pem;
-	atomic_bool is_over = true;
+	pthread_t stopper;
 	struct enrol_rig rig;
 	int fd = listen_silently(address);
 
 	(void)state;
 	enrol_rig_open(&rig);
 	assert_true(enrol_hub_credentials(rig.hub, &pem));
+	assert_int_equal(pthread_create(&stopper, NULL, stop_at_connection, &fd), 0);
 	assert_int_not_equal(join_call_within(FOR_EVER_MS, &is_over, address,
 					      bytes_of_string(pem.ca), BYTES_LITERAL("x"), &answer,
 					      problem),
 			     ERR_OK);
+	pthread_join(stopper, NULL);
 	assert_string_not_equal(problem, "");
 	buffer_fini(&answer);
 	free(pem.ca);

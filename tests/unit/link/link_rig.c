@@ -2,6 +2,7 @@
 #include "tests/unit/link/link_rig.h"
 
 #include "shim/base/list.h"
+#include "tests/lib/uses_grpc.h"
 
 #include <arpa/inet.h>
 #include <openssl/pem.h>
@@ -15,15 +16,6 @@
 #include <unistd.h>
 
 #include <cmocka.h>
-
-#ifdef __SANITIZE_THREAD__
-/* gRPC is not instrumented: what it does between its own threads is not seen, nor ours to judge. */
-const char *__tsan_default_options(void);
-const char *__tsan_default_options(void)
-{
-	return "ignore_noninstrumented_modules=1";
-}
-#endif
 
 /* --- certificates ----------------------------------------------------------------------------- */
 

@@ -293,13 +293,12 @@ static void test_without_a_watchdog_only_the_status_is_told(void **state)
 static void test_without_systemd_nobody_is_told(void **state)
 {
 	struct fixture *f = *state;
-	int fd = f->systemd.fd;
 
+	close(f->systemd.fd);
 	f->systemd.fd = -1;
 	begin(f);
 	usleep(SILENCE_MS * 1000);
 	assert_int_equal(atomic_load(&f->described), 0);
-	f->systemd.fd = fd;
 }
 
 static void test_a_defragmentation_has_time_by_its_size(void **state)
