@@ -40,7 +40,7 @@ struct checkpoint {
 	uint64_t folds;	     /* that have ended, in whichever way */
 	int64_t retry_ns;    /* of clock_system: not before */
 	enum err failed;     /* of the latest fold, until taken */
-	bool is_over_quota; /* the user's disk quota has failed the last background checkpoint */
+	bool is_over_quota;  /* the user's disk quota has failed the last background checkpoint */
 	bool has_given_up;   /* nothing is folded any more */
 };
 
