@@ -9,6 +9,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -42,20 +43,16 @@ def deleted_database(site, first):
     require("nobody is said to be restored", "restored" not in a.incidents())
 
 
-def stopped_during_copy(site):
-    """A full copy ends with a restart, which must not outlast the operator's SIGTERM."""
-    _, b = site.create()
-    for _ in range(5):
-        b.stop()
-        b.delete_database()
-        with open(b.log) as log:
-            log.read()
-            b.start()
-            require("the copy begins", happens(lambda: "receiving a full copy" in log.read(), pause_s=0.0002))
-        b.stop()
-        require("the member stops cleanly", b.process.returncode == 0)
-        b.start()
-        site.serves("old")
+def stopped_before_restart(site):
+    """`kedge pair replace` causes a restart half a second later. A silent client delays the stop until then."""
+    a, b = site.create()
+    b.stop()
+    with socket.create_connection(tuple(a.address.split(":"))) as client:
+        # The preface of HTTP/2 and empty settings. The server waits in vain for the answer to its last ping.
+        client.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
+        a.replacement_token()
+        a.process.terminate()
+        soon("SIGTERM ends the process", lambda: a.process.poll() == 0)
 
 
 def old_image(site, first, disk="same"):
@@ -562,7 +559,7 @@ QUICK = """no_space ordinary_rejoins restored_witness clones_used_the_vote stale
     deferred_and_stop_while_waiting deferred_and_leader_returns_alone deferred_then_switched_off
     deferred_only_by_both:light-writes:light-writes deferred_only_by_both:pair-light-writes:light-writes
     deferred_only_by_follower deferred_at_a_site deferred_at_a_site_and_failover
-    old_member_returns_during_replacement stopped_during_copy""".split()
+    old_member_returns_during_replacement stopped_before_restart""".split()
 LONG = "promoted_hub many_restarts stale_member:available:75 deferred_at_an_idle_site".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK))
