@@ -20,7 +20,7 @@ reports=$PWD/build/test-logs/san-${1//,/-}
 rm -rf "$reports"
 mkdir -p "$reports"
 # A race does not end the program, so that one does not hide the next; bad memory does.
-tsan="halt_on_error=0 second_deadlock_stack=1 suppressions=$PWD/tests/san-libuv.supp"
+tsan="halt_on_error=0 second_deadlock_stack=1"
 asan="detect_stack_use_after_return=1 verify_asan_link_order=0" # the clocks' library comes before it
 export TSAN_OPTIONS="log_path=$reports/report $tsan"
 export ASAN_OPTIONS="log_path=$reports/report $asan"
@@ -60,8 +60,7 @@ asan="$asan detect_leaks=0" own_part simulator tests/sim.sh 200
 part overload tests/faults/pressure/run.sh --kedge "$kedge" --no-etcd --heavy
 
 # gRPC-core links sites and calls other servers, and is not built with a sanitizer.
-cat tests/san.supp tests/san-libuv.supp >"$out/all.supp"
-TSAN_OPTIONS+=" suppressions=$PWD/$out/all.supp"
+TSAN_OPTIONS+=" suppressions=$PWD/tests/san.supp"
 # With a date that is faked into the past, the wait for the log's thread times out at once.
 TSAN_OPTIONS="$TSAN_OPTIONS report_thread_leaks=0" part clock tests/faults/clock/run.sh
 part disk_full tests/faults/disk/full.sh "$kedge"

@@ -19,6 +19,10 @@ test-san: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) SAN=$(SAN) all test-programs
 	@tests/san.sh "$(SAN)"
 
+ifeq ($(SAN),thread)
+$(OUT)/kedge: $(OUT)/tests/san_calls.o
+endif
+
 # The branch coverage of the tests: make coverage TEST_PARTS="unit simulator".
 .PHONY: coverage
 coverage: deps
