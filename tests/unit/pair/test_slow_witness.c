@@ -88,6 +88,7 @@ static void test_a_vote_does_not_wait_for_a_slow_poll(void **state)
 	assert_false(core.election.is_unanswered);
 	end_request(NO_ANSWER);
 	assert_true(witness.is_voting);
+	sem_wait(&has_begun);
 	assert_false(*is_hurried);
 	end_request(GRANTED);
 	assert_int_equal(core.election.granted, 2);
