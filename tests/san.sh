@@ -72,7 +72,8 @@ part site_and_hub tests/sync/partition/pair.sh
 part monitoring tests/cli/observe/run.sh
 part site_approvals tests/sync/partition/gates.sh
 part site_restore tests/sync/partition/restore.sh
-part site_small_disk tests/sync/partition/small.sh
+# The thread sanitizer would spend minutes on the suppressed reports about gRPC's large buffers.
+TSAN_OPTIONS="$TSAN_OPTIONS ignore_noninstrumented_modules=1" part site_small_disk tests/sync/partition/small.sh
 part chaos tests/sync/partition/chaos.sh --kedge "$kedge" --heavy
 [ -z "${KUBE_TOO:-}" ] || part kube tests/kube/run.sh --short --kedge "$kedge"
 TEST_PARTS=${TEST_PARTS:+$TEST_PARTS reports}
