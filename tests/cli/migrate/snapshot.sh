@@ -166,24 +166,27 @@ printf '\377\377' | dd of="$work/flipped" bs=1 seek=300000 conv=notrunc 2>/dev/n
 check "a damaged one, too" says 'SHA-256 does not match' "$kedge" snapshot restore "$work/flipped" --data-dir "$work/none"
 check "nothing is left of them" [ ! -e "$work/none" ]
 for i in $(seq 8); do head -c 1400000 /dev/zero | ctl "$work/b" put "large$i" >/dev/null; done
-# torn FILE: a save that stands still in the middle; its process is $saving
+# torn FILE: a save that blocks in the middle, because its file is a pipe at descriptor 8. Its process is $saving, and
+# FILE.start has what it has written.
 torn() {
-	ctl "$work/b" snapshot save "$work/$1" >/dev/null 2>&1 &
+	mkfifo "$work/$1.part"
+	"$ETCD_BIN/etcdctl" --endpoints "$(keys_endpoint "$work/b")" snapshot save "$work/$1" >"$work/$1.log" 2>&1 &
 	saving=$!
-	until [ -s "$work/$1.part" ] || ! alive $saving; do :; done
-	kill -STOP $saving
+	exec 8<"$work/$1.part"
+	head -c 131072 <&8 >"$work/$1.start"
 }
 torn client
 kill -9 $saving
 wait $saving 2>/dev/null
 check "a save that was killed leaves no file that looks whole" [ ! -e "$work/client" ]
-check "kedge refuses what it leaves" says 'is corrupt' "$kedge" snapshot status "$work/client.part"
-check "and so does etcdutl" fails "$etcdutl" snapshot restore "$work/client.part" --data-dir "$work/none"
+check "kedge refuses what it leaves" says 'is corrupt' "$kedge" snapshot status "$work/client.start"
+check "and so does etcdutl" fails "$etcdutl" snapshot restore "$work/client.start" --data-dir "$work/none"
 torn server
 kedge_kill "$work/b" 2>/dev/null
-kill -CONT $saving
+cat <&8 >/dev/null
 wait $saving
 check "a save whose server was killed fails" [ $? != 0 ]
+check "because of the connection" grep -q '^Error: .*Unavailable' "$work/server.log"
 check "and leaves no file" [ ! -e "$work/server" ]
 check "nor has the server one in its folder" prints_nothing find "$work/b/data" -name '*snapshot*' -o -name '*spool*'
 
