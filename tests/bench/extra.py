@@ -11,7 +11,7 @@ import time
 import card
 from servers import Members, Pair
 
-IDLE_SECONDS = 10
+IDLE_SECONDS = 10  # a multiple of the period of the self-check, which is 5 s
 SETTLE_SECONDS = 15  # until kedge has finished the first of its daily scans
 GROWTH_KEYS = [1000, 10000, 100000, 1000000]
 GROWTH_WATCHERS = [1, 10, 100, 1000, 10000]
@@ -81,12 +81,11 @@ def run_start(bench, round_number, keys):
 
 def run_idle(bench, server, round_number):
     time.sleep(SETTLE_SECONDS)
-    seconds = 3 if bench.quick else IDLE_SECONDS
     before = server.cpu_s()
-    time.sleep(seconds)
+    time.sleep(IDLE_SECONDS)
     bench.record("idle", server.kind, round_number,
                  {"rss_mib": server.rss_kib() / 1024,
-                  "cpu_ms_per_s": (server.cpu_s() - before) * 1000 / seconds})
+                  "cpu_ms_per_s": (server.cpu_s() - before) * 1000 / IDLE_SECONDS})
 
 
 def compare_in_turns(bench, servers, name, round_number, load):
