@@ -135,7 +135,7 @@ bool engine_is_dead(const struct engine *engine);
 enum err engine_failure(const struct engine *engine);
 const char *engine_why_dead(const struct engine *engine); /* valid as long as the engine */
 /* Ends all links and work, and takes the stamper out of a hook that it shares, in an op of its own;
- * engine_done() and engine_tick() go on being called until engine_is_stopped().  That may never
+ * the host keeps calling engine_done() and engine_tick() until engine_is_stopped().  That may never
  * happen if the store has stopped. */
 void engine_stop(struct engine *engine);
 bool engine_is_stopped(const struct engine *engine);
