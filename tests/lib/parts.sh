@@ -93,7 +93,7 @@ show_failure() {
 count_part() {
 	local name=$1 code=$2 seconds=$3 line p f s result=passed
 	[ "$code" -ne 124 ] || echo "ended after $4 s: it hangs, or this machine is too slow for it" >>"$logs/$name.log"
-	line=$(grep -E '^[0-9]+ passed, [0-9]+ failed(, [0-9]+ skipped)?$' "$logs/$name.log" | tail -n 1)
+	line=$(grep -aE '^[0-9]+ passed, [0-9]+ failed(, [0-9]+ skipped)?$' "$logs/$name.log" | tail -n 1)
 	p=$(sed -E 's/^([0-9]+) passed.*/\1/' <<<"${line:-0 passed}")
 	f=$(sed -E 's/.* ([0-9]+) failed.*/\1/' <<<"${line:-0 passed, 0 failed}")
 	s=$(sed -nE 's/.* ([0-9]+) skipped$/\1/p' <<<"$line")
@@ -112,7 +112,7 @@ count_part() {
 		show_failure "$name"
 		broken+=("$name")
 	fi
-	grep -i 'skip' "$logs/$name.log" | head -n 3
+	grep -ai 'skip' "$logs/$name.log" | head -n 3
 	durations+=("$seconds $name")
 	echo "   $name: $p passed, $f failed, $s skipped, $seconds s${part_count:+ (${#durations[@]} of $part_count)}"
 	results[$name]="$result $p $f $s $seconds"

@@ -44,4 +44,5 @@ commit
 ok "neither does another commit" runs 0 'shop_a shop_b other' 'THEN=touch edited'
 rm edited
 ok "a change during a suite leaves no record" runs 0 'shop_a shop_b other'
+ok "binary output does not hide the closing line" runs 0 other TEST_PARTS=other RESULTS=build/more 'THEN=printf "\0\n"'
 count_end
