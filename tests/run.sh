@@ -85,6 +85,7 @@ part k3s_upkeep tests/cli/k3s_upkeep.py
 part makefile tests/deploy/makefile.sh
 part mistake_table tests/mistakes/run.py --check
 part runners tests/tidy/runners.sh
+part slow_disk tests/faults/disk/slow/selftest.py
 part blocking_files tests/cli/hangs.py
 part launchers tests/cli/launchers.py
 part migrate tests/cli/migrate/run.sh

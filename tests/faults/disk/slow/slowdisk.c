@@ -39,6 +39,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -522,6 +523,7 @@ static void *end_on_signal(void *fuse)
 {
 	sigset_t signals;
 	int number;
+	pid_t child;
 
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGTERM);
@@ -531,8 +533,14 @@ static void *end_on_signal(void *fuse)
 	pthread_mutex_lock(&disk.lock);
 	obey("release");
 	pthread_mutex_unlock(&disk.lock);
-	fuse_unmount(fuse);
-	_exit(0);
+	/* Unmounting closes the descriptor that the other threads still use.  In this process, the
+	 * next open file would get its number, and their replies with it. */
+	child = fork();
+	if (child == 0) {
+		fuse_unmount(fuse);
+		_exit(0);
+	}
+	_exit(child < 0 || waitpid(child, NULL, 0) < 0);
 }
 
 static int serve(char *name, const char *mountpoint)
