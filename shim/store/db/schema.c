@@ -42,6 +42,9 @@ static enum err probe_failed(sqlite3 *db, const char *path, char *problem)
 				   "cannot open %s for reading and writing: %s. Check the owner "
 				   "and permissions of the file and its directory",
 				   path, sqlite3_errmsg(db));
+	if (code == SQLITE_FULL) /* Even a reader must create the index of the WAL. */
+		return problem_say(problem, ERR_STORAGE,
+				   "cannot open %s: the disk is full. Free some space", path);
 	if (code == SQLITE_CORRUPT || sqlite3_extended_errcode(db) == SQLITE_IOERR_DATA ||
 	    read_error_note(sqlite3_extended_errcode(db) == SQLITE_IOERR_CORRUPTFS))
 		return problem_say(
