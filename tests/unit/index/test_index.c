@@ -670,7 +670,8 @@ static void odd_versions_are_exact(void **state)
 	for (size_t i = count; i-- > 0;) {
 		struct index_pair pair = index_pair(index, BYTES_LITERAL("a"), INT64_MAX);
 
-		assert_memory_equal(&pair.newest, &odd[i], sizeof(odd[i]));
+		versions_same(&pair.newest, &odd[i]);
+		assert_false(pair.newest.is_meta_spent);
 		index_undo(index, BYTES_LITERAL("a"), odd[i].row - 1);
 	}
 	assert_int_equal(index_pair(index, BYTES_LITERAL("a"), INT64_MAX).newest.row, 0);
