@@ -25,7 +25,8 @@ static pid_t first_user; /* the process in which gRPC was first started */
 
 /* --- the log ---------------------------------------------------------------------------------- */
 
-/* Limits the rate of warnings and drops repeats, because every retry causes the same messages. */
+/* Limits the rate of warnings and drops repeats, because every retry causes the same messages.
+ * They are compared only up to the time that gRPC appends to an error. */
 static bool should_log(const char *text)
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -33,8 +34,12 @@ static bool should_log(const char *text)
 	static char recent[RECENT_WARNINGS][256]; /* under lock */
 	static size_t count;			  /* under lock */
 	int64_t now = clock_now_ns(&clock_system) / NS_PER_SECOND / 60;
+	const char *stamp = strstr(text, "created_time:");
+	char key[sizeof(*recent)];
 	bool is_new;
 
+	snprintf(key, sizeof(key), "%.*s", (int)(stamp ? (size_t)(stamp - text) : sizeof(key) - 1),
+		 text);
 	pthread_mutex_lock(&lock);
 	if (minute != now) {
 		minute = now;
@@ -42,10 +47,10 @@ static bool should_log(const char *text)
 	}
 	is_new = lines < LINK_LOG_LINES_PER_MINUTE;
 	for (size_t i = 0; is_new && i < RECENT_WARNINGS; i++)
-		is_new = strncmp(recent[i], text, sizeof(*recent) - 1) != 0;
+		is_new = strcmp(recent[i], key) != 0;
 	if (is_new) {
 		lines++;
-		snprintf(recent[count++ % RECENT_WARNINGS], sizeof(*recent), "%.255s", text);
+		memcpy(recent[count++ % RECENT_WARNINGS], key, sizeof(key));
 	}
 	pthread_mutex_unlock(&lock);
 	return is_new;
