@@ -142,7 +142,8 @@ struct pair_status {
 	struct replication_status stream;
 	int64_t witness_ms; /* monotonic time of the witness's latest answer; 0: never */
 	char witness_problem[PAIR_PROBLEM_BYTES];
-	char event[200]; /* describes the latest change of role */
+	bool awaits_registration; /* the cause of witness_problem, if there is one */
+	char event[200];	  /* describes the latest change of role */
 	int64_t event_ms;
 	bool is_behind;		/* see election_is_behind() */
 	uint64_t witness_epoch; /* from the witness's latest answer; 0: there is none */

@@ -16,6 +16,7 @@
 #define METERED_SKIPS 59 /* one poll in 30 minutes */
 #define METERED_FAILING_SKIPS_MAX 19
 #define QUICK_POLLS 3
+#define EARLY_POLLS 4
 #define POLL_FIRST_MS 3000
 #define CHANGE_PENDING \
 	"this member cannot fail over: it lost contact with the other member during `kedge pair" \
@@ -85,11 +86,19 @@ static void send_request(struct pair_witness *witness, enum witness_request_kind
 	witness->wants_poll |= kind != WITNESS_VOTE && !run;
 }
 
-static void publish_contact(struct pair_witness *witness, bool answered, const char *problem)
+static void publish_contact(struct pair_witness *witness, const struct witness_reply *reply,
+			    const char *problem)
 {
+	bool awaits_registration = reply && reply->kind == REPLY_UNKNOWN && !reply->text[0];
+
+	if (awaits_registration)
+		problem = "the pair is not registered at the witness yet";
+	else if (reply && reply->text[0])
+		problem = reply->text;
 	pthread_mutex_lock(&witness->core->lock);
-	if (answered)
+	if (reply)
 		witness->core->status.witness_ms = clock_now_ns(&clock_system) / NS_PER_MS;
+	witness->core->status.awaits_registration = awaits_registration;
 	snprintf(witness->core->status.witness_problem,
 		 sizeof(witness->core->status.witness_problem), "%s", problem);
 	pthread_mutex_unlock(&witness->core->lock);
@@ -133,8 +142,16 @@ static void plan_polls(struct pair_witness *witness, const struct witness_reply 
 {
 	if (reply && reply->kind != REPLY_UNKNOWN && reply->kind != REPLY_REFUSED &&
 	    !reply->text[0]) {
-		witness->failures = witness->quick_polls = 0;
+		witness->failures = witness->quick_polls = witness->early_polls = 0;
 		witness->polls_to_skip = METERED_SKIPS;
+		return;
+	}
+	/* The leader will register the pair soon.  A follower learns of that only by asking. */
+	if (reply && reply->kind == REPLY_UNKNOWN && witness->early_polls < EARLY_POLLS) {
+		witness->early_polls++;
+		witness->polls_to_skip = 0;
+		loop_timer_start(witness->core->loop, &witness->poll_timer, POLL_FIRST_MS,
+				 witness->poll_timer.repeat_ms);
 		return;
 	}
 	witness->polls_to_skip = witness->failures / 2;
@@ -158,10 +175,8 @@ static void on_answer(void *context, const struct witness_request *request,
 	plan_polls(witness, reply);
 	if (reply)
 		note_epoch(witness, reply);
-	if (is_unknown && !reply->text[0])
-		problem = "the pair is not registered at the witness yet";
 	if (reply || !witness->is_hurried)
-		publish_contact(witness, reply, reply && reply->text[0] ? reply->text : problem);
+		publish_contact(witness, reply, problem);
 	if (request->kind == WITNESS_VOTE && witness->core->state.member.is_change_pending)
 		election_vote_result(&witness->core->election, VOTE_UNANSWERED, request->epoch + 1);
 	else if (request->kind == WITNESS_VOTE)
@@ -323,7 +338,7 @@ enum err pair_witness_restart(struct pair_witness *witness)
 	witness->run = witness->epoch = witness->core->state.member.history.witness_epoch = 0;
 	election_witness_knows(&witness->core->election, 0);
 	witness->wants_vote = witness->wants_registration = false;
-	witness->polls_to_skip = witness->failures = 0;
+	witness->polls_to_skip = witness->failures = witness->early_polls = 0;
 	pthread_mutex_lock(&witness->core->lock);
 	witness->core->status.witness_ms = 0;
 	witness->core->status.witness_problem[0] = 0;

@@ -27,6 +27,7 @@ struct pair_witness {
 
 	uint64_t connections; /* pair_hooks.hub_connections at the last tick */
 	unsigned quick_polls; /* left until the hub has confirmed that it knows the pair */
+	unsigned early_polls; /* made since the witness last knew the pair */
 	bool is_busy;
 	bool is_voting;	 /* the request in progress asks for a vote */
 	bool is_hurried; /* its failure would say nothing about the witness */

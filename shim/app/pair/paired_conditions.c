@@ -318,6 +318,13 @@ static void add_unrecognized(const struct condition_listing *list)
 
 /* --- the witness ------------------------------------------------------------------------------ */
 
+#define AWAIT_REGISTRATION \
+	"The leader registers the pair by itself. If this lasts for more than a minute, check" \
+	" that both members run, and that they reach each other and the witness."
+#define REPAIR_WITNESS \
+	"Start the witness, or repair its disk or the network to it. If it has a new address, or" \
+	" to use another witness, run `kedge pair set --witness HOST:PORT`."
+
 static void add_witness(const struct condition_listing *list)
 {
 	const struct pair_status *status = list->status;
@@ -326,9 +333,7 @@ static void add_witness(const struct condition_listing *list)
 		return;
 	if (status->witness_problem[0])
 		add(list, CONDITION_WITNESS_UNAVAILABLE,
-		    "Start the witness, or repair its disk or the network to it. If it has a new"
-		    " address, or to use another witness, run `kedge pair set --witness "
-		    "HOST:PORT`.",
+		    status->awaits_registration ? AWAIT_REGISTRATION : REPAIR_WITNESS,
 		    "The witness is unavailable, so automatic failover may be impossible: %s.",
 		    status->witness_problem);
 	else if (status->role == PAIR_LEADER && status->witness_epoch > status->facts.epoch)

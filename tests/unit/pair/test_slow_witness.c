@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #define GRANTED BYTES_LITERAL("\x08\x01")
+#define UNREGISTERED BYTES_LITERAL("\x18\x07")
 #define SILENT "the first address is silent"
 #define NO_ANSWER BYTES_LITERAL("")
 
@@ -168,6 +169,29 @@ static void test_a_new_sync_connection_causes_a_few_polls(void **state)
 	assert_int_equal(polls_in_ten_ticks(NO_ANSWER), 3);
 }
 
+static bool plans_early_poll(struct bytes answer)
+{
+	loop_timer_stop(&witness.poll_timer);
+	pair_witness_poll(&witness);
+	end_request(answer);
+	return witness.poll_timer.loop;
+}
+
+static void test_a_member_waits_for_the_registration_with_a_few_early_polls(void **state)
+{
+	(void)state;
+	assert_false(plans_early_poll(NO_ANSWER));
+	assert_false(core.status.awaits_registration);
+	for (int i = 0; i < 4; i++)
+		assert_true(plans_early_poll(UNREGISTERED));
+	assert_int_equal(witness.poll_timer.repeat_ms, 30000);
+	assert_true(core.status.awaits_registration);
+	assert_false(plans_early_poll(UNREGISTERED));
+	assert_false(plans_early_poll(GRANTED));
+	assert_false(core.status.awaits_registration);
+	assert_true(plans_early_poll(UNREGISTERED));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -178,6 +202,7 @@ int main(void)
 		TEST(test_a_withdrawn_vote_is_not_repeated),
 		TEST(test_only_a_complete_failure_is_reported),
 		TEST(test_a_new_sync_connection_causes_a_few_polls),
+		TEST(test_a_member_waits_for_the_registration_with_a_few_early_polls),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
