@@ -352,7 +352,8 @@ def join(second, first, token):
     second.setup("k3s -", f"> {token[:70]}\r\n> {token[70:]}\r\n")
     check("the pair is healthy", happens(lambda: first.attempt("kedge status --check")[0] == 0))
     for path in (K3S_TOKEN, KEEPALIVED, DROP_IN, LIMIT):
-        check(f"both have the same {path}", first.sh(f"cat {path}") == second.sh(f"cat {path}"))
+        one, other = first.sh(f"cat {path}"), second.sh(f"cat {path}")
+        check(f"both have the same {path}", one == other, set(one.splitlines()) ^ set(other.splitlines()))
     check("the k3s token is private", second.sh(f"stat -c %a {K3S_TOKEN}") == "600\n")
     check("the second machine needs no change", second.setup("k3s -", token)["changes"] == [])
     check("a complete pair prints no token", "token" not in first.setup("k3s"))
