@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/witness/witness_token.h"
 
+#include "shim/base/slice.h"
 #include "shim/base/small_file.h"
 
 #include <ctype.h>
@@ -12,12 +13,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define FILE_BYTES_MAX 4096
 #define RANDOM_BYTES 24
 #define PURPOSE "kedge witness registration 1"
 
 static bool parse(struct bytes text, char ret_token[WITNESS_TOKEN_BYTES])
 {
+	slice_skip(&text, BYTE_ORDER_MARK);
 	while (text.size && isspace(text.data[text.size - 1]))
 		text.size--;
 	while (text.size && isspace(text.data[0]))

@@ -13,7 +13,7 @@
 #define WITNESS_TOKEN_LETTERS_MIN 16
 #define WITNESS_TOKEN_BYTES 257 /* with the NUL */
 
-/* Reads one line; "-" is standard input. White space around the token is ignored. */
+/* Reads one line; "-" is standard input. A byte order mark and surrounding space are ignored. */
 bool witness_token_read(const char *path, char ret_token[WITNESS_TOKEN_BYTES],
 			char problem[PAIR_PROBLEM_BYTES]);
 /* Creates the file with a random token and mode 0600, unless the file exists. */
