@@ -53,17 +53,19 @@ struct managed_file *managed_files_add(struct managed_files *files, const char *
 	return file;
 }
 
+/* The text is not on the stack.  With -fstack-clash-protection, clang loses the floating-point
+ * arguments of a variadic function that has a frame of that size. */
 void managed_file_print(struct managed_file *file, const char *format, ...)
 {
-	char text[MANAGED_FILE_BYTES_MAX];
 	va_list arguments;
-	size_t size;
+	char *text;
 
 	va_start(arguments, format);
-	size = (size_t)vsnprintf(text, sizeof(text), format, arguments);
+	if (vasprintf(&text, format, arguments) < 0)
+		text = NULL;
 	va_end(arguments);
-	file->is_incomplete |=
-		size >= sizeof(text) || !buffer_append(&file->text, bytes_of(text, size));
+	file->is_incomplete |= !text || !buffer_append(&file->text, bytes_of_string(text));
+	free(text);
 }
 
 struct bytes managed_files_text(const struct managed_files *files, const char *path)
