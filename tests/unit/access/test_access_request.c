@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/access/response.h"
 #include "sync/access/settings.h"
+#include "sync/limits.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -56,8 +57,8 @@ static void test_a_kubelet_request_becomes_an_api_request(void **state)
 static void test_invalid_requests_are_refused(void **state)
 {
 	static const char *const pods[] = {"", "..", "a/b", "a%2fb", "a?b", "a b", "A", "a-"};
-	static const char *const queries[] = {"container=x", "command=x", "tty=%", "tty=%4",
-					      "tty=%4g"};
+	static const char *const queries[] = {"container=x", "command=x", "tty=%",
+					      "tty=%4",	     "tty=%4g",	  "tty=%g4"};
 	static const char *const headers[] = {"", "Upgrade: h2c\r\n", ("Upgrade: h2c\r\n" SPDY)};
 
 	(void)state;
@@ -67,6 +68,49 @@ static void test_invalid_requests_are_refused(void **state)
 		assert_string_equal(build(ACCESS_ATTACH, "p", queries[i], SPDY), "400");
 	for (size_t i = 0; i < sizeof(headers) / sizeof(*headers); i++)
 		assert_string_equal(build(ACCESS_EXEC, "p", "", headers[i]), "400");
+}
+
+static unsigned status_for_names(struct bytes namespace, struct bytes container)
+{
+	const struct access_request request = {.verb = ACCESS_LOGS,
+					       .namespace = namespace,
+					       .pod = BYTES_LITERAL("p"),
+					       .container = container};
+	struct buffer out = BUFFER_INIT(MIB);
+	struct access_error error;
+	bool is_built = access_request_build(&request, &out, &error);
+
+	buffer_fini(&out);
+	return is_built ? 200 : error.status;
+}
+
+static void test_a_namespace_or_container_cannot_change_the_url(void **state)
+{
+	static const char *const names[] = {"", "shop/../kube-system", "a&b=c", "a.b", "a~", "-a"};
+	const struct bytes valid = BYTES_LITERAL("a-1");
+	char letters[64];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+		assert_int_equal(status_for_names(bytes_of_string(names[i]), valid), 400);
+		assert_int_equal(status_for_names(valid, bytes_of_string(names[i])), 400);
+	}
+	memset(letters, 'a', sizeof(letters));
+	assert_int_equal(status_for_names(bytes_of(letters, 63), valid), 200);
+	assert_int_equal(status_for_names(bytes_of(letters, 64), valid), 400);
+}
+
+static void test_a_request_above_the_size_limit_is_refused(void **state)
+{
+	/* The three names have six bytes. */
+	static char query[ACCESS_REQUEST_BYTES_MAX - 6 + 2];
+
+	(void)state;
+	memset(query, '1', sizeof(query) - 1);
+	memcpy(query, "tailLines=", strlen("tailLines="));
+	assert_string_equal(build(ACCESS_LOGS, "p", query, ""), "400");
+	query[sizeof(query) - 2] = 0;
+	assert_memory_equal(build(ACCESS_LOGS, "p", query, ""), "GET ", 4);
 }
 
 static void test_a_refusal_is_read_to_its_end(void **state)
@@ -122,6 +166,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_kubelet_request_becomes_an_api_request),
 		cmocka_unit_test(test_invalid_requests_are_refused),
+		cmocka_unit_test(test_a_namespace_or_container_cannot_change_the_url),
+		cmocka_unit_test(test_a_request_above_the_size_limit_is_refused),
 		cmocka_unit_test(test_a_refusal_is_read_to_its_end),
 		cmocka_unit_test(test_exec_starts_only_after_an_upgrade),
 		cmocka_unit_test(test_the_server_is_an_https_address),

@@ -158,6 +158,42 @@ static void test_another_box_knows_a_token_that_it_was_told(void **state)
 	end(&there);
 }
 
+/* An imported token lasts longer, so it keeps the expired tokens behind it in the list. */
+static void test_a_token_expires_behind_one_that_lasts_longer(void **state)
+{
+	const struct simple_token imported = {.token = "other", .name = "amy", .hash = ""};
+	struct place place;
+	struct asker asker;
+	const char *token;
+
+	(void)state;
+	begin(&place, 400 * NS_PER_MS);
+	assert_int_equal(tokens_import(place.tokens, &imported), ERR_OK);
+	token = give(&place, "root");
+	now_ns += 401 * NS_PER_MS;
+	assert_int_equal(find(&place, token, &asker), ERR_AUTH_BAD_TOKEN);
+	end(&place);
+}
+
+static void test_the_least_recently_used_token_goes_at_the_limit(void **state)
+{
+	struct place place;
+	struct asker asker;
+	const char *used, *idle;
+
+	(void)state;
+	begin(&place, 0);
+	used = give(&place, "root");
+	idle = give(&place, "root");
+	for (int count = 2; count < TOKENS_MAX; count++)
+		give(&place, "amy");
+	assert_int_equal(find(&place, used, &asker), ERR_OK);
+	give(&place, "amy");
+	assert_int_equal(find(&place, idle, &asker), ERR_AUTH_BAD_TOKEN);
+	assert_int_equal(find(&place, used, &asker), ERR_OK);
+	end(&place);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -166,6 +202,8 @@ int main(void)
 		cmocka_unit_test(test_all_end_when_authentication_is_switched_off),
 		cmocka_unit_test(test_a_token_lives_on_while_it_is_shown),
 		cmocka_unit_test(test_another_box_knows_a_token_that_it_was_told),
+		cmocka_unit_test(test_a_token_expires_behind_one_that_lasts_longer),
+		cmocka_unit_test(test_the_least_recently_used_token_goes_at_the_limit),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

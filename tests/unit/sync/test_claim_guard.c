@@ -121,6 +121,21 @@ static void test_other_writes_pass(void **state)
 	assert_false(is_refused("k8s:enc:aescbc:v1:key:x", OF_SET("apps", "s")));
 }
 
+/* The name of the owner is as long as that of the StatefulSet in the claim's name. */
+static void test_a_claim_is_judged_only_by_the_set_in_its_name(void **state)
+{
+	(void)state;
+	rig_put(&rig, "/k0s/statefulsets/shop/no-db", SCALED(0, 13));
+	assert_false(is_refused(NULL, OF_POD("no-db-12")));
+	rig_put(&rig, "/k0s/statefulsets/shop/y-db",
+		SET("", TEMPLATE("data-") POLICY RANGE(0, 13)));
+	assert_false(is_refused(NULL, OF_POD("y-db-12")));
+	assert_false(is_refused(SCALED(0, 13), OF_POD("data-my-db-12")));
+	assert_false(is_refused(NULL, OF_POD("my-db12")));
+	assert_false(is_refused(NULL, OF_POD("my-db.12")));
+	assert_true(is_refused(NULL, OF_POD("my-db-12")));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -131,6 +146,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			test_a_deleted_set_takes_only_an_empty_new_claim_with_it, start, tear_down),
 		cmocka_unit_test_setup_teardown(test_other_writes_pass, start, tear_down),
+		cmocka_unit_test_setup_teardown(test_a_claim_is_judged_only_by_the_set_in_its_name,
+						start, tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
