@@ -333,6 +333,7 @@ def network_settings(first, hub):
     check("otherwise flannel gets the pair's", "flannel-iface: 'eth0'" in first.sh(f"cat {K3S}"))
     check("k3s keeps running with its address", "k3s.service" not in " ".join(report["changes"]), report)
     check("the VRRP ID stays", "virtual_router_id 21\n" in first.sh(f"cat {KEEPALIVED}"))
+    check("keepalived advertises twice a second", "advert_int 0.5\n" in first.sh(f"cat {KEEPALIVED}"))
     return report["token"]
 
 
