@@ -106,6 +106,7 @@ part bit_flips tests/faults/disk/flips.sh
 part io_errors tests/faults/disk/faults.sh
 part new_sqlite tests/faults/disk/new_sqlite.sh
 part bad_sector tests/faults/disk/bad_sector.sh
+part wal_index tests/faults/disk/wal_index.py build/kedge
 part bad_sqlite tests/faults/disk/bad_sqlite.sh
 part no_memory tests/faults/disk/no_memory.sh
 part site_and_hub tests/sync/partition/pair.sh

@@ -33,6 +33,15 @@ static void note_failure(struct checkpoint *checkpoint, enum err e)
 		give_up(checkpoint);
 }
 
+static bool may_fold(struct checkpoint *checkpoint)
+{
+	enum err e = wal_index_watch_check(&checkpoint->conn->index_watch);
+
+	if (e)
+		note_failure(checkpoint, e);
+	return !checkpoint->has_given_up;
+}
+
 /* Mode: PASSIVE waits for nobody; RESTART and TRUNCATE for readers, so that the next commit begins
  * anew.  Returns whether it will. */
 static bool fold(struct checkpoint *checkpoint, int mode)
@@ -40,7 +49,7 @@ static bool fold(struct checkpoint *checkpoint, int mode)
 	struct conn *conn = checkpoint->conn;
 	int in_wal = 0, folded = 0, code;
 
-	if (checkpoint->has_given_up || !conn->db)
+	if (!conn->db || !may_fold(checkpoint))
 		return false;
 	code = sqlite3_wal_checkpoint_v2(conn->db, NULL, mode, &in_wal, &folded);
 	checkpoint->folds++;
@@ -94,7 +103,9 @@ bool checkpoint_empty_wal(struct checkpoint *checkpoint)
 
 enum err checkpoint_start(struct checkpoint *checkpoint, const char *db_path, bool no_fsync)
 {
-	return fold_start(&checkpoint->beside, db_path, no_fsync);
+	enum err e = wal_index_watch_open(&checkpoint->conn->index_watch, db_path);
+
+	return e ? e : fold_start(&checkpoint->beside, db_path, no_fsync);
 }
 
 static void try_later(struct checkpoint *checkpoint)
@@ -137,6 +148,7 @@ void checkpoint_stop(struct checkpoint *checkpoint)
 {
 	be_alone(checkpoint);
 	fold_stop(&checkpoint->beside);
+	(void)may_fold(checkpoint); /* SQLite would checkpoint when the connection is closed. */
 }
 
 void checkpoint_hurry(struct checkpoint *checkpoint, bool hurry)
@@ -168,7 +180,7 @@ static void fold_due(struct checkpoint *checkpoint, int64_t due_pages)
 
 	if (!is_alone(checkpoint) && !is_late)
 		return;
-	if (checkpoint->has_given_up)
+	if (!may_fold(checkpoint))
 		return;
 	rest = checkpoint->pages - checkpoint->folded;
 	if (is_late || !checkpoint->beside.started || rest <= checkpoint->fold_pages / REST_SHARE ||
@@ -243,7 +255,7 @@ enum err checkpoint_vacuum(struct checkpoint *checkpoint, const char *data_dir)
 	be_alone(checkpoint);
 	/* VACUUM keeps the copy in a temporary file beside the data, and what it writes in the WAL,
 	 * not in memory. */
-	e = conn_exec(conn, sql);
+	e = may_fold(checkpoint) ? conn_exec(conn, sql) : ERR_STORAGE;
 	sqlite3_free(sql);
 	if (!e)
 		e = conn_exec(conn, "VACUUM");
@@ -251,7 +263,7 @@ enum err checkpoint_vacuum(struct checkpoint *checkpoint, const char *data_dir)
 	if (!e)
 		e = restore;
 	/* Also one that found no room: what it wrote takes it from others. */
-	if (!checkpoint->has_given_up) {
+	if (may_fold(checkpoint)) {
 		restore = conn_exec(conn, "PRAGMA wal_checkpoint(TRUNCATE)");
 		if (restore)
 			note_failure(checkpoint, restore);

@@ -239,6 +239,7 @@ void conn_close(struct conn *conn)
 		assert(code == SQLITE_OK); /* else a statement or blob was left open: a bug */
 	}
 	conn->db = NULL;
+	wal_index_watch_close(&conn->index_watch);
 	free(conn->scratch);
 	conn->scratch = NULL;
 	conn->scratch_bytes = 0;
@@ -295,8 +296,10 @@ enum err conn_run(struct conn *conn, sqlite3_stmt *stmt)
 
 enum err conn_do(struct conn *conn, enum stmt id)
 {
-	enum err e = conn_run(conn, conn_stmt(conn, id));
+	enum err e = id == STMT_BEGIN ? wal_index_watch_check(&conn->index_watch) : ERR_OK;
 
+	if (!e)
+		e = conn_run(conn, conn_stmt(conn, id));
 	/* A read transaction that stayed open would hide newer rows, and keep the WAL growing. */
 	if (e && id == STMT_COMMIT && conn_in_transaction(conn) &&
 	    sqlite3_txn_state(conn->db, NULL) != SQLITE_TXN_WRITE)

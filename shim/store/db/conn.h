@@ -14,6 +14,7 @@
 #include "shim/base/limits.h"
 #include "shim/store/db/row_format.h"
 #include "shim/store/db/sql.h"
+#include "shim/store/db/wal_index_watch.h"
 #include "shim/store/read/value_cache.h"
 
 #include <sqlite3.h>
@@ -41,6 +42,8 @@ struct conn {
 	enum err unqueued; /* why some of them are not in the log */
 	/* Called before each use, to reopen a suspended connection (scratch.h); may be NULL. */
 	enum err (*before_use)(struct conn *conn);
+	/* Open only for the writer of a server.  Checked before each write transaction. */
+	struct wal_index_watch index_watch;
 };
 
 #define BUSY_TIMEOUT_MS 10000	/* only a WAL recovery or a foreign sqlite3 shell makes us wait */
