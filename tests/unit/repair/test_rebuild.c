@@ -6,6 +6,7 @@
 #include "shim/repair/repair_log.h"
 #include "shim/snapshot/local_snapshots.h"
 #include "shim/store/files/set_aside.h"
+#include "shim/store/sync.h"
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_setup, site_teardown)
 
@@ -445,6 +446,340 @@ static void test_a_local_snapshot_closes_a_gap_between_valid_pages(void **state)
 	assert_exact(site);
 }
 
+/* --- which donors are trusted ----------------------------------------------------------------- */
+
+/* What was written since site_copy() becomes the donor, and the store returns to that point. */
+static void abandon_history(struct site *site)
+{
+	swap_with_copy(site);
+	assert_int_equal(unlink(inside(site, SEEN_NAME)), 0);
+	site_up(site);
+}
+
+/* The histories differ in the values of revisions 62 to 120, and have the same last row. */
+static void diverge_in_values(struct site *site)
+{
+	char value[400];
+
+	fill(site);
+	site_copy(site);
+	for (int key = 0; key < KEYS; key++) {
+		site->sizes[KEYS + 2 + key] = 300;
+		snprintf(value, sizeof(value), "%.399s", value_of(site, KEYS + 2 + key));
+		if (key < KEYS - 1)
+			value[0] = 'V';
+		rig_put(&site->rig, key_name(key), value);
+	}
+	abandon_history(site);
+	fill(site);
+	rig_down(&site->rig);
+}
+
+static void test_a_donor_with_other_values_under_the_same_headers_closes_no_gap(void **state)
+{
+	struct site *site = *state;
+
+	diverge_in_values(site);
+	destroy_page(site->db, "value-92-");
+	assert_refused(site, LOSS_ROWS);
+	assert_int_equal(site->report.rows_repaired, 0);
+}
+
+/* The rows after the last identical one are in the same gap as those that the donor shares. */
+static void test_a_diverged_donor_gives_no_uncertain_row_of_its_own_history(void **state)
+{
+	struct site *site = *state;
+
+	diverge_in_values(site);
+	destroy_page(site->db, "value-22-");
+	destroy_page(site->copy, "value-23-");
+	destroy_page(site->db, "value-92-");
+	site->options.accepted = LOSS_ROWS;
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	assert_null(
+		memmem(file_contents(site->db).data, file_contents(site->db).size, "Value-", 6));
+}
+
+static void test_a_diverged_donor_replaces_a_damaged_header_only_in_the_shared_history(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	site_copy(site);
+	rig_put(&site->rig, "abandoned", "1");
+	rig_put(&site->rig, "their-key", "the same value");
+	abandon_history(site);
+	site_write(site, 0, 300);
+	rig_put(&site->rig, "our-key", "the same value");
+	rig_put(&site->rig, "last", "1");
+	rig_down(&site->rig);
+	scratch(site->db, "key-20");
+	scratch(site->db, "our-key");
+	assert_refused(site, LOSS_ROWS);
+	assert_true(site->report.rows_repaired == 1 && site->outcome.lost_from >= 62);
+}
+
+static void test_a_damaged_header_is_not_replaced_by_a_row_with_another_value(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	site_copy(site);
+	rig_put(&site->rig, "their-key", "their value");
+	abandon_history(site);
+	rig_put(&site->rig, "our-key", "our value");
+	rig_put(&site->rig, "last", "1");
+	rig_down(&site->rig);
+	scratch(site->db, "our-key");
+	assert_refused(site, LOSS_ROWS);
+}
+
+static const void *always_syncs(void *context, struct bytes key)
+{
+	(void)context, (void)key;
+	return "a rule";
+}
+
+static enum err stamp_with_context(void *context, struct apply *apply, const struct stamp_row *row,
+				   struct bytes *ret_meta)
+{
+	(void)apply, (void)row;
+	*ret_meta = bytes_of_string(context);
+	return ERR_OK;
+}
+
+/* The checksum at the end of the value is destroyed, and no later row proves the history. */
+static void test_sync_metadata_identifies_a_write_whose_checksum_is_destroyed(void **state)
+{
+	struct site *site = *state;
+	char meta[] = "write-1";
+
+	site->rig.config.stamp = (struct store_stamp){
+		.in_scope = always_syncs, .stamp = stamp_with_context, .context = meta};
+	rig_reopen(&site->rig);
+	fill(site);
+	site_write(site, 20, 3 * DB_PAGE_BYTES);
+	site_copy(site);
+	site_write(site, 21, 1);
+	rig_down(&site->rig);
+	destroy_page(site->db, "0000062");
+	assert_exact(site);
+}
+
+static void test_a_row_with_other_sync_metadata_is_another_write(void **state)
+{
+	struct site *site = *state;
+	char meta[] = "write-1";
+
+	site->rig.config.stamp = (struct store_stamp){
+		.in_scope = always_syncs, .stamp = stamp_with_context, .context = meta};
+	rig_reopen(&site->rig);
+	fill(site);
+	site_copy(site);
+	rig_put(&site->rig, key_name(20), "VALUE-62-62");
+	abandon_history(site);
+	meta[6] = '2';
+	site_write(site, 20, 1);
+	rig_down(&site->rig);
+	scratch(site->db, "value-62-");
+	assert_refused(site, LOSS_VALUES);
+}
+
+static void test_only_a_peer_is_trusted_without_its_cluster_id(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	site_copy(site);
+	rig_down(&site->rig);
+	destroy_page(site->db, "value-22-");
+	destroy_page(site->copy, SETTING_CLUSTER_ID);
+	assert_refused(site, LOSS_ROWS);
+	site->donor.is_peer = true;
+	site->options.accepted = LOSS_ROWS;
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	site_verify(site);
+}
+
+static void test_two_databases_without_a_cluster_id_are_not_related(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	site_copy(site);
+	rig_down(&site->rig);
+	assert_int_equal(unlink(inside(site, SEEN_NAME)), 0);
+	destroy_page(site->db, "value-22-");
+	destroy_page(site->db, SETTING_CLUSTER_ID);
+	destroy_page(site->copy, SETTING_CLUSTER_ID);
+	assert_refused(site, LOSS_ROWS | LOSS_SETTINGS);
+	assert_int_equal(site->report.rows_repaired, 0);
+}
+
+static void test_a_required_donor_that_is_no_database_ends_the_repair(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	site_copy(site);
+	rig_down(&site->rig);
+	scratch(site->db, "value-22-");
+	assert_int_equal(truncate(site->copy, 0) || truncate(site->copy, 4 * DB_PAGE_BYTES), 0);
+	site->options.accepted = LOSS_VALUES;
+	site->donor.is_required = true;
+	assert_int_equal(site_rebuild(site), ERR_STORAGE);
+	assert_string_equal(site->outcome.kept, "");
+	site->donor.is_required = false;
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	site_verify(site);
+}
+
+/* The database has the deleted key's row but not its tombstone, and the donor has neither. */
+static void test_a_deletion_that_the_database_may_have_lost_keeps_its_gap_open(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	site_write(site, 20, 0);
+	for (int key = 40; key < KEYS; key++)
+		site_write(site, key, 300);
+	site_copy(site);
+	rig_compact(&site->rig, site->head, true);
+	swap_with_copy(site);
+	destroy_page(site->copy, "value-23-");
+	destroy_page(site->db, "value-61-");
+	destroy_page(site->db, "value-63-");
+	assert_refused(site, LOSS_ROWS);
+}
+
+/* The index does not close the gaps, because the database has a commit that it does not know. */
+static void test_an_accepted_loss_revives_no_key_that_the_index_lacks(void **state)
+{
+	struct site *site = *state;
+
+	lose_page_after_delete(site, true);
+	site->options.known_head--;
+	site->options.accepted = LOSS_ROWS;
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	assert_int_equal(site->outcome.losses, LOSS_ROWS);
+	site_verify(site);
+}
+
+static void test_older_local_snapshots_are_tried_until_one_is_intact(void **state)
+{
+	static const char *const names[] = {"intact", "placeholder", "bad-page", "empty"};
+	struct site *site = *state;
+
+	fill(site);
+	rig_down(&site->rig);
+	for (time_t i = 0; i < 4; i++) {
+		const struct timespec times[2] = {{.tv_sec = i + 1}, {.tv_sec = i + 1}};
+		char path[PATH_BYTES];
+
+		snprintf(path, sizeof(path), "%s", inside(site, names[i]));
+		rig_copy_file(site->rig.dir, site->copy_dir, STORE_DB_NAME);
+		assert_int_equal(rename(site->copy, path), 0);
+		if (i == 1) { /* A placeholder is a value of zeros on a valid page. */
+			off_t index = find(path, "value-22-") / DB_PAGE_BYTES;
+			uint8_t page[DB_PAGE_BYTES];
+
+			overwrite(path, find(path, "value-22-"), zeros, strlen(value_of(site, 22)));
+			memcpy(page, file_contents(path).data + index * DB_PAGE_BYTES,
+			       sizeof(page));
+			page_sum_set(page, index + 1);
+			overwrite(path, index * DB_PAGE_BYTES, page, sizeof(page));
+		}
+		if (i == 2)
+			destroy_page(path, "value-22-");
+		if (i == 3)
+			assert_int_equal(truncate(path, 0), 0);
+		assert_int_equal(utimensat(AT_FDCWD, path, times, 0), 0);
+		local_snapshots_remember(site->rig.dir, path);
+	}
+	scratch(site->db, "value-22-");
+	assert_exact(site);
+}
+
+/* --- lost commits and other files ------------------------------------------------------------- */
+
+/* The WAL is gone, and only its index shows that it had commits. */
+static void test_a_newer_donor_supplies_the_rows_and_leases_of_a_lost_wal(void **state)
+{
+	struct site *site = *state;
+	struct lease_info lease;
+
+	fill(site);
+	site_copy(site);
+	site_write(site, 5, 0);
+	site_write(site, 6, 300);
+	assert_int_equal(rig_grant(&site->rig, 7, 60), ERR_OK);
+	rig_copy_file(site->rig.dir, site->copy_dir, STORE_DB_NAME "-shm");
+	swap_with_copy(site);
+	rig_copy_file(site->copy_dir, site->rig.dir, STORE_DB_NAME "-shm");
+	assert_int_equal(unlink(inside(site, "copy/" STORE_DB_NAME "-shm")), 0);
+	assert_refused(site, LOSS_TAIL);
+	site->options.accepted = LOSS_TAIL;
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	assert_int_equal(site->outcome.lost_from, site->head + 1);
+	site_verify(site);
+	assert_int_equal(store_lease_info(site->rig.store, 7, false, &site->rig.arena, &lease), 0);
+	assert_int_equal(lease.granted_seconds, 60);
+}
+
+/* A checkpoint, as for the pages of another program, would discard the commits after the hole. */
+static void test_a_manual_repair_reads_the_commits_after_a_hole_in_the_wal(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	rig_reopen(&site->rig);
+	fill(site);
+	rig_copy_file(site->rig.dir, site->copy_dir, STORE_DB_NAME);
+	rig_copy_file(site->rig.dir, site->copy_dir, STORE_DB_NAME "-wal");
+	swap_with_copy(site);
+	rig_copy_file(site->copy_dir, site->rig.dir, STORE_DB_NAME "-wal");
+	scratch(inside(site, STORE_DB_NAME "-wal"), "value-70-");
+	scratch(site->db, "value-22-");
+	site->options.is_automatic = false;
+	site->options.accepted = ~0U;
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	assert_int_equal(site->outcome.head, site->head);
+	site_verify(site);
+}
+
+static void test_a_manual_repair_completes_a_replacement_and_repairs_its_result(void **state)
+{
+	struct site *site = *state;
+	char problem[PROBLEM_BYTES];
+
+	fill(site);
+	site_copy(site);
+	rig_down(&site->rig);
+	overwrite(site->copy, find(site->copy, "value-22-"), "w", 1);
+	assert_int_equal(install_replace(site->rig.dir, problem), ERR_STORAGE);
+	assert_int_equal(rename(site->copy, inside(site, INSTALL_NEW_NAME)), 0);
+	site->options.is_automatic = false;
+	assert_exact(site);
+	assert_int_equal(site->outcome.corrected_pages, 1);
+}
+
+static void test_a_database_with_tables_but_no_application_id_is_not_rebuilt(void **state)
+{
+	enum { APPLICATION_OFFSET = 68 };
+	struct site *site = *state;
+	uint8_t page[DB_PAGE_BYTES];
+
+	fill(site);
+	rig_down(&site->rig);
+	memcpy(page, file_contents(site->db).data, sizeof(page));
+	memset(page + APPLICATION_OFFSET, 0, 4);
+	page_sum_set(page, 1);
+	overwrite(site->db, 0, page, sizeof(page));
+	site->options.is_confirmed = true;
+	site->options.accepted = ~0U;
+	assert_refused(site, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -472,6 +807,22 @@ int main(void)
 		TEST(test_only_three_databases_with_losses_are_kept),
 		TEST(test_an_interrupted_replacement_is_refused_and_then_completed),
 		TEST(test_keys_of_destroyed_leases_still_expire),
+		TEST(test_a_donor_with_other_values_under_the_same_headers_closes_no_gap),
+		TEST(test_a_diverged_donor_gives_no_uncertain_row_of_its_own_history),
+		TEST(test_a_diverged_donor_replaces_a_damaged_header_only_in_the_shared_history),
+		TEST(test_a_damaged_header_is_not_replaced_by_a_row_with_another_value),
+		TEST(test_sync_metadata_identifies_a_write_whose_checksum_is_destroyed),
+		TEST(test_a_row_with_other_sync_metadata_is_another_write),
+		TEST(test_only_a_peer_is_trusted_without_its_cluster_id),
+		TEST(test_two_databases_without_a_cluster_id_are_not_related),
+		TEST(test_a_required_donor_that_is_no_database_ends_the_repair),
+		TEST(test_a_deletion_that_the_database_may_have_lost_keeps_its_gap_open),
+		TEST(test_an_accepted_loss_revives_no_key_that_the_index_lacks),
+		TEST(test_older_local_snapshots_are_tried_until_one_is_intact),
+		TEST(test_a_newer_donor_supplies_the_rows_and_leases_of_a_lost_wal),
+		TEST(test_a_manual_repair_reads_the_commits_after_a_hole_in_the_wal),
+		TEST(test_a_manual_repair_completes_a_replacement_and_repairs_its_result),
+		TEST(test_a_database_with_tables_but_no_application_id_is_not_rebuilt),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
