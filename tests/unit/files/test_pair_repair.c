@@ -14,6 +14,7 @@
 #include "tests/lib/store_rig.h"
 #include "tests/unit/files/failing.h"
 
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define VALUE "the-value-of-a"
@@ -28,6 +29,7 @@ static char image[MIB]; /* of the intact database */
 static size_t image_size;
 static struct seen source_seen;
 static bool has_room;
+static struct statvfs disk_facts; /* without blocks, the size of the disk is unknown */
 
 /* A test edits this copy of pair/state before a repair, and examines it afterwards. */
 static struct member_record member;
@@ -38,6 +40,13 @@ WRAP(repair_files_have_room, bool, (const char *data_dir, int64_t more_bytes))
 {
 	(void)data_dir, (void)more_bytes;
 	return has_room;
+}
+
+WRAP(statvfs, int, (const char *path, struct statvfs *ret_facts))
+{
+	(void)path;
+	*ret_facts = disk_facts;
+	return 0;
 }
 
 static enum err put_records(struct apply *apply, void *terms)
@@ -107,6 +116,7 @@ static void begin(const char *value)
 					.history.cluster_id = source_seen.cluster_id};
 	pair_state_disk(".", member.disk);
 	has_room = true;
+	disk_facts = (struct statvfs){0};
 }
 
 static void save(void)
@@ -208,6 +218,36 @@ static void test_the_record_of_a_clean_shutdown_outranks_the_file(void **state)
 	member.left_at = HEAD;
 	*tip = (struct history_tip){.head = HEAD, .term = TERM + 1, .is_exact = true};
 	assert_true(repair(ACTION_NONE) && notes->is_suspended && tip->term == TERM + 1);
+}
+
+static void test_rows_after_the_recorded_shutdown_count_as_writes(void **state)
+{
+	(void)state;
+	begin(DESTROYED);
+	member.left_at = HEAD - 1;
+	*tip = (struct history_tip){.head = HEAD - 1, .term = TERM + 1, .is_exact = true};
+	assert_true(repair(ACTION_NONE) && notes->is_suspended);
+	assert_tip_was_read();
+}
+
+static void test_a_clean_shutdown_gives_the_head_of_a_database_that_was_not_read(void **state)
+{
+	(void)state;
+	begin(DESTROYED);
+	member.left_at = HEAD;
+	has_room = false;
+	assert_true(repair(ACTION_NONE) && tip->head == HEAD && !tip->is_unread && !tip->is_exact);
+}
+
+static void test_a_member_that_has_only_its_wal_stays_suspended(void **state)
+{
+	(void)state;
+	begin(NULL);
+	notes->is_suspended = true;
+	save();
+	assert_false(repair_starts_suspended("."));
+	text_write("kedge.db-wal", "the only copy");
+	assert_true(repair_starts_suspended("."));
 }
 
 static void test_the_history_is_read_at_the_limit_of_repairs(void **state)
@@ -385,6 +425,75 @@ static void test_a_lost_value_changes_no_rights_and_a_dry_run_nothing(void **sta
 	assert_true(owns_file() && !notes->is_suspended && !is_chosen());
 }
 
+static void test_a_dry_run_does_not_choose_the_member_to_lead(void **state)
+{
+	struct rebuild_options dry_run = any_loss;
+
+	(void)state;
+	begin(FLIPPED);
+	set_seen(HEAD + 2);
+	dry_run.is_dry_run = true;
+	notes->standing = STANDING_BEST_COPY;
+	assert_int_equal(repair_manually(&dry_run), ERR_OK);
+	assert_true(!member.history.chosen_id && notes->is_suspended);
+	assert_true(contains("kedge.db", FLIPPED));
+}
+
+static enum err refuse(void *context, const struct rebuild *rebuild, struct conn *target,
+		       const struct rebuild_outcome *outcome, char why[PROBLEM_BYTES])
+{
+	(void)context, (void)rebuild, (void)target, (void)outcome;
+	return problem_say(why, ERR_DAMAGED, "refused");
+}
+
+static void test_a_refusal_by_the_caller_keeps_the_best_copy_unchanged(void **state)
+{
+	struct rebuild_options options = any_loss;
+
+	(void)state;
+	begin(FLIPPED);
+	set_seen(HEAD + 2);
+	options.finish = refuse;
+	notes->standing = STANDING_BEST_COPY;
+	assert_int_equal(repair_manually(&options), ERR_DAMAGED);
+	assert_true(!member.history.chosen_id && contains("kedge.db", FLIPPED));
+}
+
+static void test_a_manual_repair_uses_both_the_snapshot_and_the_peer(void **state)
+{
+	const struct rebuild_donor snapshot = {.path = "snapshot", .is_required = true};
+	const struct rebuild_options options = {
+		.data_dir = ".", .donors = &snapshot, .donor_count = 1};
+
+	(void)state;
+	for (int is_peer_intact = 0; is_peer_intact < 2; is_peer_intact++) {
+		begin(DESTROYED);
+		write_database("snapshot", is_peer_intact ? DESTROYED : VALUE);
+		write_database(REPAIR_DONOR, is_peer_intact ? VALUE : DESTROYED);
+		assert_int_equal(repair_manually(&options), ERR_OK);
+		assert_true(contains("kedge.db", VALUE) && owns_file());
+	}
+}
+
+static void test_a_rebuild_needs_a_writable_disk_with_space_for_a_copy(void **state)
+{
+	(void)state;
+	begin(FLIPPED);
+	disk_facts = (struct statvfs){.f_blocks = 1, .f_frsize = MIB};
+	assert_int_equal(repair_manually(&any_loss), ERR_NO_SPACE);
+	/* The file of an earlier attempt is deleted first, which frees nothing if it has a link. */
+	text_write(INSTALL_NEW_NAME, "");
+	assert_false(truncate(INSTALL_NEW_NAME, 4 * MIB) || link(INSTALL_NEW_NAME, "link"));
+	assert_int_equal(repair_manually(&any_loss), ERR_NO_SPACE);
+	assert_false(unlink("link"));
+	disk_facts.f_flag = ST_RDONLY;
+	assert_int_equal(repair_manually(&any_loss), ERR_READ_ONLY);
+	assert_true(contains("kedge.db", FLIPPED) && notes->is_suspended);
+	disk_facts.f_flag = 0;
+	assert_int_equal(repair_manually(&any_loss), ERR_OK);
+	assert_true(contains("kedge.db", VALUE));
+}
+
 /* With any other file in place of the database, the next start would not try again. */
 static void test_a_failed_recovery_leaves_the_member_empty(void **state)
 {
@@ -413,6 +522,9 @@ int main(void)
 		failing_test(test_a_value_is_given_up_only_by_a_salvage),
 		failing_test(test_lost_commits_count_as_writes_of_an_unknown_term),
 		failing_test(test_the_record_of_a_clean_shutdown_outranks_the_file),
+		failing_test(test_rows_after_the_recorded_shutdown_count_as_writes),
+		failing_test(test_a_clean_shutdown_gives_the_head_of_a_database_that_was_not_read),
+		failing_test(test_a_member_that_has_only_its_wal_stays_suspended),
 		failing_test(test_the_history_is_read_at_the_limit_of_repairs),
 		failing_test(test_a_full_disk_postpones_the_rebuild),
 		failing_test(test_a_failed_attempt_keeps_the_history_that_was_read_before),
@@ -423,6 +535,10 @@ int main(void)
 		failing_test(test_a_database_in_use_is_not_set_aside),
 		failing_test(test_only_the_best_copy_leads_after_a_loss),
 		failing_test(test_a_lost_value_changes_no_rights_and_a_dry_run_nothing),
+		failing_test(test_a_dry_run_does_not_choose_the_member_to_lead),
+		failing_test(test_a_refusal_by_the_caller_keeps_the_best_copy_unchanged),
+		failing_test(test_a_manual_repair_uses_both_the_snapshot_and_the_peer),
+		failing_test(test_a_rebuild_needs_a_writable_disk_with_space_for_a_copy),
 		failing_test(test_a_failed_recovery_leaves_the_member_empty),
 	};
 

@@ -5,6 +5,7 @@
 
 #include "shim/app/repair/sync_spaces.h"
 #include "shim/base/small_file.h"
+#include "shim/snapshot/local_snapshots.h"
 #include "shim/store/client_wait.h"
 #include "shim/store/db/wal.h"
 #include "shim/store/files/seen.h"
@@ -241,6 +242,94 @@ static void test_the_notice_of_an_interrupted_repair_is_no_empty_database(void *
 	assert_int_equal(sync_recovery_check_lost(".", problem), ERR_OK);
 }
 
+static void test_a_member_without_its_state_is_still_a_member(void **state)
+{
+	(void)state;
+	failing_new_directory();
+	begin(SITE);
+	assert_true(sync_recovery_is_single_site("."));
+	text_write("pair/member", "");
+	assert_false(sync_recovery_is_single_site("."));
+	assert_int_equal(recover(LOSS_VALUES), ERR_OK);
+	assert_int_equal(options.accepted, 0);
+}
+
+static void test_a_lost_tail_needs_no_copy_of_the_users(void **state)
+{
+	(void)state;
+	failing_new_directory();
+	begin(NULL);
+	assert_false(unlink(USERS_COPY_NAME));
+	assert_int_equal(recover(LOSS_TAIL), ERR_OK);
+	assert_int_equal(recover(LOSS_OUTDATED), ERR_DAMAGED);
+}
+
+/* The hub has all rows of its fleet, but the lost commits may have added a shared site. */
+static void test_a_hub_with_outdated_records_recovers_only_if_it_shares_nothing(void **state)
+{
+	(void)state;
+	failing_new_directory();
+	begin(HUB);
+	assert_int_equal(recover(LOSS_OUTDATED), ERR_OK);
+	set("/clock/0/a", "1");
+	options.accepted = 0;
+	assert_int_equal(recover(LOSS_OUTDATED), ERR_DAMAGED);
+}
+
+static void test_giving_up_all_lost_keys_recovers_every_key(void **state)
+{
+	struct recovery_record record;
+
+	(void)state;
+	failing_new_directory();
+	begin(SITE);
+	set("clock/0/a", "1");
+	set("/k0s/clock/0/a", "1");
+	options.accepted = ~0U;
+	options.gives_up_all = true;
+	assert_int_equal(recover(LOSS_GIVEN_UP), ERR_OK);
+	assert_false(recovery_record_decode(get("/k0s/" RECOVERY_RECORD), &record));
+	assert_true(record.affects_all && !record.blocks_clients);
+	vector_fini(&record.own);
+	/* The site no longer uses the default prefix, so that recovery would never end. */
+	assert_int_equal(get(RECOVERY_RECORD).size, 0);
+}
+
+static void test_a_database_of_one_page_is_lost_only_without_its_wal(void **state)
+{
+	(void)state;
+	failing_new_directory();
+	begin(SITE);
+	text_write("kedge.db", "");
+	assert_false(truncate("kedge.db", DB_PAGE_BYTES));
+	text_write("kedge.db-wal", "the tables");
+	assert_int_equal(sync_recovery_check_lost(".", problem), ERR_OK);
+	assert_false(unlink("kedge.db-wal"));
+	assert_int_equal(sync_recovery_check_lost(".", problem), ERR_DAMAGED);
+}
+
+static void test_a_copy_of_the_users_shows_that_a_site_had_a_database(void **state)
+{
+	(void)state;
+	failing_new_directory();
+	begin(SITE);
+	assert_false(unlink(SEEN_NAME));
+	assert_int_equal(sync_recovery_check_lost(".", problem), ERR_DAMAGED);
+}
+
+static void test_only_a_hub_starts_empty_although_it_has_a_snapshot(void **state)
+{
+	(void)state;
+	failing_new_directory();
+	begin(HUB);
+	assert_false(unlink(USERS_COPY_NAME));
+	text_write("snapshot", "data");
+	local_snapshots_remember(".", "snapshot");
+	assert_int_equal(sync_recovery_check_lost(".", problem), ERR_OK);
+	assert_false(unlink(HUB));
+	assert_int_equal(sync_recovery_check_lost(".", problem), ERR_DAMAGED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -253,6 +342,13 @@ int main(void)
 		failing_test(test_a_lost_database_never_starts_empty),
 		failing_test(test_a_database_that_cannot_be_examined_is_not_lost),
 		failing_test(test_the_notice_of_an_interrupted_repair_is_no_empty_database),
+		failing_test(test_a_member_without_its_state_is_still_a_member),
+		failing_test(test_a_lost_tail_needs_no_copy_of_the_users),
+		failing_test(test_a_hub_with_outdated_records_recovers_only_if_it_shares_nothing),
+		failing_test(test_giving_up_all_lost_keys_recovers_every_key),
+		failing_test(test_a_database_of_one_page_is_lost_only_without_its_wal),
+		failing_test(test_a_copy_of_the_users_shows_that_a_site_had_a_database),
+		failing_test(test_only_a_hub_starts_empty_although_it_has_a_snapshot),
 	};
 
 	return cmocka_run_group_tests(tests, source_setup, source_teardown);

@@ -84,6 +84,12 @@ static const struct decision_case {
 	ROW(UNDER_WAY, FETCH, SUSPENDED(0), PEER(VERIFIED), HAS(PROVEN), ALONE),
 	ROW(UNDER_WAY, YIELD, SUSPENDED(DONORS), PEER(VERIFIED), HAS(PROVEN), ALONE),
 	ROW(UNDER_WAY, USE_DONOR, SUSPENDED(0), .has_donor = true),
+	ROW(UNDER_WAY, YIELD, SUSPENDED(0), LEADER(VERIFIED), HAS(LIKELY),
+	    .is_fetch_failing = true),
+	ROW(UNDER_WAY, YIELD, SUSPENDED(0), LEADER(VERIFIED), HAS(LIKELY), .lacks_room = true),
+	ROW(FETCH_FAILS, FETCH, SUSPENDED(0), LEADER(VERIFIED), HAS(LACKING),
+	    .is_fetch_failing = true),
+	ROW(NO_SPACE, NONE, SUSPENDED(0), LEADER(VERIFIED), HAS(LACKING), .lacks_room = true),
 
 	/* Without help, the member serves the rest, or else names the member to repair. */
 	ROW(UNDER_WAY, NONE, SUSPENDED(0), .can_salvage = true),
@@ -97,6 +103,10 @@ static const struct decision_case {
 	ROW(PEER_AWAY, NONE, SUSPENDED(0), .has_waited = true),
 	ROW(NO_COPY, NONE, SUSPENDED(DONORS), PEER(DAMAGED), HAS(PROVEN), ALONE),
 	ROW(PEER_DAMAGED, NONE, SUSPENDED(DONORS), PEER(DAMAGED), .peer.in_sync = true),
+	ROW(PEER_BEHIND, NONE, SUSPENDED(DONORS), .can_salvage = true, LEADER(VERIFIED),
+	    HAS(LACKING)),
+	ROW(NO_COPY, NONE, SUSPENDED(DONORS), .peer.number = 1,
+	    .peer_integrity = INTEGRITY_VERIFIED, HAS(LACKING)),
 
 	/* The peer is judged again before the copy. */
 	ROW(UNDER_WAY, NONE, EMPTY, LEADER(VERIFIED)),
@@ -194,11 +204,36 @@ static void only_a_shared_term_proves_that_the_peer_has_the_writes(void **state)
 	}
 }
 
+static void a_member_that_was_never_in_sync_has_no_writes_to_lose(void **state)
+{
+	const struct pair_history history = {.tip.head = 100};
+	const struct lineage peer = {.head = 1};
+
+	(void)state;
+	assert_int_equal(repair_compare(&(struct election_facts){0}, &history, &peer),
+			 COVERAGE_PROVEN);
+	assert_int_equal(repair_compare(&(struct election_facts){.epoch = 1}, &history, &peer),
+			 COVERAGE_LACKING);
+}
+
+/* The member already has the chosen database, so its own writes are newer than that choice. */
+static void a_choice_of_the_own_cluster_does_not_give_up_later_writes(void **state)
+{
+	const struct election_facts facts = {.epoch = 1, .degraded = true};
+	const struct pair_history history = {.cluster_id = 7, .tip.head = 100};
+	const struct lineage peer = {.cluster_id = 7, .head = 50, .is_chosen = true};
+
+	(void)state;
+	assert_int_equal(repair_compare(&facts, &history, &peer), COVERAGE_LACKING);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_state_leads_to_its_step_and_action),
 		cmocka_unit_test(only_a_shared_term_proves_that_the_peer_has_the_writes),
+		cmocka_unit_test(a_member_that_was_never_in_sync_has_no_writes_to_lose),
+		cmocka_unit_test(a_choice_of_the_own_cluster_does_not_give_up_later_writes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
