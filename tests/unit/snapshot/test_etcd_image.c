@@ -3,9 +3,11 @@
  * That an etcd takes them is tested by tests/cli/migrate/snapshot.sh. */
 #include "shim/snapshot/etcd_image.h"
 
+#include "shim/repair/rebuild.h"
 #include "shim/snapshot/bolt.h"
 #include "shim/snapshot/bolt_format.h"
 #include "shim/snapshot/bolt_tree.h"
+#include "shim/snapshot/extra.h"
 #include "shim/store/files/trailer.h"
 #include "shim/store/read/etcd_row.h"
 #include "shim/store/sync.h"
@@ -484,6 +486,47 @@ static void damage_with_right_checksums_makes_no_broken_store(void **state)
 	free(whole);
 }
 
+/* The rows after this revision then count as written by etcd. */
+static void lower_recorded_head(struct scene *scene, int64_t head)
+{
+	static const char entry[] = EXTRA_NUMBERS "\x09"; /* the key, and the tag of the head */
+	uint8_t *found = memmem(scene->data, scene->size, entry, strlen(entry));
+
+	assert_non_null(found);
+	bolt_put(found + strlen(entry), (uint64_t)head, 8);
+	mend(scene);
+}
+
+/* Without its sync metadata, a snapshot can neither roll back other sites nor supply rows. */
+static void only_a_snapshot_that_etcd_has_not_written_to_serves_rollbacks_and_repairs(void **state)
+{
+	struct scene *scene = *state;
+	int64_t head = rig_put(&scene->rig, "last", "value");
+	struct etcd_image *image = image_open(scene);
+	const struct restore_how how = {.rolls_back = true};
+	const struct rebuild_donor donor = {.path = scene->file, .is_required = true};
+	const struct rebuild_options repair = {
+		.data_dir = scene->rig.dir, .donors = &donor, .donor_count = 1, .is_dry_run = true};
+	char problem[STORE_PROBLEM_BYTES] = "";
+	struct rebuild_outcome outcome;
+
+	image_read(scene, image);
+	etcd_image_close(image);
+	file_write(scene, scene->size);
+	restore(scene, &how);
+	assert_true(store_rolls_back(scene->restored.store));
+	restored_end(scene);
+	rig_down(&scene->rig);
+	assert_int_equal(rebuild_database(&repair, &(struct check_report){0}, &outcome, problem),
+			 ERR_OK);
+	lower_recorded_head(scene, head - 1);
+	file_write(scene, scene->size);
+	assert_int_equal(store_snapshot_restore(scene->file, scene->data_dir, &how, problem),
+			 ERR_STORAGE);
+	assert_int_equal(rebuild_database(&repair, &(struct check_report){0}, &outcome, problem),
+			 ERR_STORAGE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -495,6 +538,7 @@ int main(void)
 		TEST(a_cut_file_is_refused),
 		TEST(a_flipped_bit_is_refused),
 		TEST(damage_with_right_checksums_makes_no_broken_store),
+		TEST(only_a_snapshot_that_etcd_has_not_written_to_serves_rollbacks_and_repairs),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,8 @@
 /* test_adopt.c - whatever a sound SQLite program does to the database, the store opens it with all
  * that was in it; and what is damage stays damage. */
 #include "shim/snapshot/check.h"
+#include "shim/store/files/adopt.h"
+#include "shim/store/files/backup.h"
 #include "shim/store/internal.h"
 #include "shim/store/vfs/page_sum.h"
 #include "shim/store/vfs/seal.h"
@@ -304,6 +306,79 @@ static void test_a_flipped_bit_is_not_taken_for_the_work_of_others(void **state)
 	free(db.bytes);
 }
 
+static void test_a_database_of_another_version_or_program_is_not_rewritten(void **state)
+{
+	static const char *const changes[] = {
+		"PRAGMA auto_vacuum=FULL; VACUUM; PRAGMA user_version=3",
+		"PRAGMA auto_vacuum=FULL; VACUUM; PRAGMA user_version=0",
+		"PRAGMA application_id=7; PRAGMA user_version=0",
+		"PRAGMA application_id=0; PRAGMA user_version=7",
+	};
+	struct rig *rig = *state;
+	char problem[STORE_PROBLEM_BYTES] = "", path[256];
+	struct content original;
+
+	rig_down(rig);
+	path_of(rig, "", path);
+	original = read_file(rig, "");
+	for (size_t i = 0; i < sizeof(changes) / sizeof(*changes); i++) {
+		struct content before, after;
+
+		write_file(rig, "", &original);
+		run_elsewhere(rig, changes[i]);
+		before = read_file(rig, "");
+		assert_int_equal(adopt(path, problem), ERR_OK);
+		after = read_file(rig, "");
+		assert_true(bytes_equal(bytes_of(before.bytes, before.size),
+					bytes_of(after.bytes, after.size)));
+		free(before.bytes);
+		free(after.bytes);
+	}
+	free(original.bytes);
+}
+
+/* The other program would continue to write to a file that is no longer the database. */
+static void test_a_database_that_another_program_has_open_is_not_replaced(void **state)
+{
+	struct rig *rig = *state;
+	char problem[STORE_PROBLEM_BYTES] = "", path[256], part[256];
+	sqlite3 *db;
+
+	rig_down(rig);
+	path_of(rig, "", path);
+	path_of(rig, FRESH_PART, part);
+	run_elsewhere(rig, "PRAGMA auto_vacuum=FULL; VACUUM");
+	assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
+	assert_int_equal(sqlite3_exec(db, "SELECT count(*) FROM log", NULL, NULL, NULL), SQLITE_OK);
+	assert_int_equal(adopt(path, problem), ERR_STORAGE);
+	assert_int_not_equal(access(part, F_OK), 0);
+	assert_int_equal(sqlite3_close(db), SQLITE_OK);
+	opens(rig);
+}
+
+/* No file is sealed after this test, so it must follow all tests that call opens(). */
+static void test_a_flipped_bit_stays_visible_when_other_pages_get_checksums(void **state)
+{
+	struct rig *rig = *state;
+	char problem[STORE_PROBLEM_BYTES] = "", path[256];
+	struct content db;
+	uint8_t *value;
+
+	rig_put(rig, "new", "a current value");
+	rig_down(rig);
+	path_of(rig, "", path);
+	run_elsewhere(rig, "CREATE TABLE notes(text)");
+	db = read_file(rig, "");
+	value = memmem(db.bytes, db.size, "a current value", 15);
+	assert_non_null(value);
+	*value ^= 1;
+	write_file(rig, "", &db);
+	free(db.bytes);
+	assert_int_equal(adopt(path, problem), ERR_OK);
+	assert_false(seal_is_whole(path));
+	assert_int_equal(check(rig), ERR_DAMAGED);
+}
+
 /* Pages that others wrote cannot tell, so the rows must. */
 static void test_small_tables_that_were_changed_are_not_taken_over(void **state)
 {
@@ -341,6 +416,9 @@ int main(void)
 		TEST(test_tables_of_an_older_kedge_are_taken_over),
 		TEST(test_a_snapshot_that_others_wrote_to_is_read),
 		TEST(test_a_flipped_bit_is_not_taken_for_the_work_of_others),
+		TEST(test_a_database_of_another_version_or_program_is_not_rewritten),
+		TEST(test_a_database_that_another_program_has_open_is_not_replaced),
+		TEST(test_a_flipped_bit_stays_visible_when_other_pages_get_checksums),
 		TEST(test_small_tables_that_were_changed_are_not_taken_over),
 	};
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Snapshots: what is in one, that damage is noticed, and what a restore makes of it. */
+#include "shim/snapshot/restore.h"
 #include "shim/store/vfs/pages.h"
 #include "tests/unit/store/fixture.h"
 
@@ -678,6 +679,63 @@ static void a_failed_restore_leaves_nothing(void **state)
 	assert_int_equal(rmdir(paths.data_dir), 0);
 }
 
+static struct paths changing;
+
+/* SQLite calls this for each new connection.  The target is opened after the snapshot's check. */
+static int change_snapshot(sqlite3 *opened, char **error, const sqlite3_api_routines *api)
+{
+	sqlite3 *db = NULL;
+
+	(void)error, (void)api;
+	if (!strstr(sqlite3_db_filename(opened, "main"), "/restored/"))
+		return SQLITE_OK;
+	assert_int_equal(sqlite3_open_v2(changing.snapshot, &db, SQLITE_OPEN_READWRITE, PAGES_VFS),
+			 SQLITE_OK);
+	assert_int_equal(sqlite3_exec(db, "DELETE FROM leases", NULL, NULL, NULL), SQLITE_OK);
+	return sqlite3_close(db);
+}
+
+static void a_snapshot_that_changes_after_its_check_is_not_restored(void **state)
+{
+	char problem[STORE_PROBLEM_BYTES];
+	enum err e;
+
+	changing = snapshot_make(*state);
+	assert_int_equal(sqlite3_auto_extension((void (*)(void))change_snapshot), SQLITE_OK);
+	e = store_snapshot_restore(changing.snapshot, changing.data_dir, &(struct restore_how){0},
+				   problem);
+	sqlite3_cancel_auto_extension((void (*)(void))change_snapshot);
+	assert_int_equal(e, ERR_DAMAGED);
+	assert_false(path_exists(changing.data_dir));
+}
+
+/* This format has no history, so a read of an older revision would return wrong results. */
+static void a_restore_that_keeps_the_revision_compacts_up_to_it(void **state)
+{
+	struct paths paths = snapshot_make(*state);
+	char problem[STORE_PROBLEM_BYTES];
+
+	assert_int_equal(store_snapshot_restore(paths.snapshot, paths.data_dir,
+						&(struct restore_how){.keeps_history = true},
+						problem),
+			 ERR_OK);
+	restored_check(*state, &paths, 9);
+}
+
+static void a_dry_run_refuses_a_truncated_snapshot(void **state)
+{
+	struct paths paths = snapshot_make(*state);
+	const struct restore_how how = {0};
+	char problem[STORE_PROBLEM_BYTES];
+
+	assert_int_equal(snapshot_try_restore(paths.snapshot, paths.data_dir, &how, problem),
+			 ERR_OK);
+	assert_int_equal(truncate(paths.snapshot, DB_PAGE_BYTES), 0);
+	assert_int_equal(snapshot_try_restore(paths.snapshot, paths.data_dir, &how, problem),
+			 ERR_DAMAGED);
+	assert_false(path_exists(paths.data_dir));
+}
+
 /* What is durable has its leases in the database already, so it must be in with its rows. */
 static void a_commit_not_yet_published_is_in_it(void **state)
 {
@@ -819,6 +877,9 @@ int main(void)
 		WITH_STORE(flipped_bits_never_pass),
 		WITH_STORE(a_target_in_use_is_refused),
 		WITH_STORE(a_failed_restore_leaves_nothing),
+		WITH_STORE(a_snapshot_that_changes_after_its_check_is_not_restored),
+		WITH_STORE(a_restore_that_keeps_the_revision_compacts_up_to_it),
+		WITH_STORE(a_dry_run_refuses_a_truncated_snapshot),
 		WITH_STORE(a_commit_not_yet_published_is_in_it),
 		WITH_STORE(a_snapshot_is_of_one_moment),
 	};
