@@ -155,6 +155,8 @@ int64_t donor_replace_rows(const struct donor *donor, struct remains *own)
 		if (theirs && theirs->state == STATE_INTACT &&
 		    is_same_version(donor, ours, theirs)) {
 			*ours = *theirs;
+			/* A row with a damaged header did not count for the head. */
+			own->head = MAX(own->head, row_main(ours->number));
 			given++;
 		}
 	}

@@ -170,6 +170,19 @@ static void test_a_damaged_header_is_recognized_by_the_checksum_of_its_value(voi
 	assert_exact(site);
 }
 
+static void test_a_donor_that_replaces_the_header_of_the_newest_row_restores_the_head(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	site_copy(site);
+	rig_down(&site->rig);
+	scratch(site->db, key_name(KEYS - 1));
+	site->options.accepted = LOSSES_SERVED;
+	assert_exact(site);
+	assert_int_equal(site->outcome.head, site->head);
+}
+
 static void test_an_old_donor_cannot_prove_what_a_destroyed_page_held(void **state)
 {
 	struct site *site = *state;
@@ -791,6 +804,7 @@ int main(void)
 		TEST(test_a_donor_gives_no_row_that_it_lacks_or_has_lost_too),
 		TEST(test_a_peer_closes_gaps_only_up_to_the_proven_revision),
 		TEST(test_a_damaged_header_is_recognized_by_the_checksum_of_its_value),
+		TEST(test_a_donor_that_replaces_the_header_of_the_newest_row_restores_the_head),
 		TEST(test_an_old_donor_cannot_prove_what_a_destroyed_page_held),
 		TEST(test_the_index_of_a_running_server_proves_what_a_destroyed_page_held),
 		TEST(test_a_destroyed_tombstone_that_the_donor_has_swept_revives_nothing),
