@@ -290,6 +290,210 @@ static void test_no_rotation_begins_without_a_new_certificate(void **state)
 	}
 }
 
+static struct buffer seal(void)
+{
+	struct buffer sealed = BUFFER_INIT(REVOCATIONS_BYTES_MAX);
+
+	assert_int_equal(enrol_hub_refresh(rig.hub, rig.now_s, ignore, NULL, rig.problem), ERR_OK);
+	enrol_hub_revocations(rig.hub, &sealed);
+	return sealed;
+}
+
+/* Does not advance the clock. */
+static void join_and_remove(const char *name)
+{
+	struct token token;
+
+	assert_int_equal(enrol_rig_add(&rig, name, &token), ERR_OK);
+	join(token);
+	assert_int_equal(enrol_hub_remove(rig.hub, name, rig.now_s, rig.problem), ERR_OK);
+}
+
+static bool is_listed_as_removed(const char *name)
+{
+	struct enrol_site site;
+
+	return enrol_hub_find(rig.hub, name, &site) && site.state == SITE_REMOVED;
+}
+
+static void store(struct bytes sealed)
+{
+	assert_int_equal(revocations_store("site", sealed, rig.problem), ERR_OK);
+}
+
+static void test_a_site_stores_both_removals_of_one_second(void **state)
+{
+	struct buffer first, both;
+
+	(void)state;
+	failing_new_directory();
+	start();
+	join(invite());
+	first = revoke_site();
+	join_and_remove("paris");
+	both = seal();
+	store(buffer_bytes(&both));
+	assert_stored(&both);
+	store(buffer_bytes(&first));
+	assert_stored(&both);
+	buffer_fini(&first);
+	buffer_fini(&both);
+	enrol_hub_close(rig.hub);
+}
+
+/* No hub could decrypt the stored revocations any more, however recent they are. */
+static void test_revocations_with_another_key_replace_later_ones(void **state)
+{
+	struct buffer earlier, later;
+
+	(void)state;
+	failing_new_directory();
+	start();
+	join_and_remove("paris");
+	earlier = seal();
+	enrol_hub_close(rig.hub);
+	failing_new_directory();
+	start();
+	join(invite());
+	later = revoke_site();
+	store(buffer_bytes(&earlier));
+	assert_stored(&earlier);
+	buffer_fini(&earlier);
+	buffer_fini(&later);
+	enrol_hub_close(rig.hub);
+}
+
+static void test_revocations_of_an_impossible_size_are_ignored(void **state)
+{
+	enum { HEADER_BYTES = 40 };
+	static const size_t sizes[] = {HEADER_BYTES, REVOCATIONS_BYTES_MAX + 1,
+				       4 * REVOCATIONS_BYTES_MAX};
+	static uint8_t filler[4 * REVOCATIONS_BYTES_MAX];
+	struct buffer sealed;
+
+	(void)state;
+	memset(filler, 0x7f, sizeof(filler));
+	failing_new_directory();
+	start();
+	join(invite());
+	sealed = revoke_site();
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(*sizes); i++) {
+		size_t count = 1;
+
+		store(bytes_of(filler, sizes[i]));
+		assert_stored(&sealed);
+		assert_int_equal(enrol_hub_take_revocations(rig.hub, bytes_of(filler, sizes[i]),
+							    rig.now_s, &count, rig.problem),
+				 ERR_OK);
+		assert_int_equal(count, 0);
+	}
+	buffer_fini(&sealed);
+	enrol_hub_close(rig.hub);
+}
+
+static void test_a_missing_removal_does_not_bring_an_outdated_one_along(void **state)
+{
+	struct link_peer added_again;
+	struct buffer sealed;
+
+	(void)state;
+	failing_new_directory();
+	start();
+	join(invite());
+	join_and_remove("paris");
+	sealed = revoke_site();
+	added_again = join(invite());
+	restore();
+	assert_true(rejoins(added_again));
+	assert_int_equal(take_revocations(&sealed), ERR_OK);
+	assert_true(is_listed_as_removed("paris"));
+	assert_true(is_admitted(added_again));
+	buffer_fini(&sealed);
+	enrol_hub_close(rig.hub);
+}
+
+static void test_revocations_contain_the_newest_removals(void **state)
+{
+	struct buffer sealed;
+	char name[16];
+
+	(void)state;
+	failing_new_directory();
+	start();
+	for (int i = 0; i <= REVOCATIONS_MAX; i++, rig.now_s++) {
+		snprintf(name, sizeof(name), "s%d", i);
+		join_and_remove(name);
+	}
+	sealed = seal();
+	restore();
+	assert_int_equal(take_revocations(&sealed), ERR_OK);
+	for (int i = 0; i <= REVOCATIONS_MAX; i++) {
+		snprintf(name, sizeof(name), "s%d", i);
+		assert_int_equal(is_listed_as_removed(name), i > 0);
+	}
+	buffer_fini(&sealed);
+	enrol_hub_close(rig.hub);
+}
+
+/* A purge relies on the profile, because it must not delete the objects of shared sites. */
+static void test_a_revocation_restores_the_profile_until_the_site_is_forgotten(void **state)
+{
+	const struct enrol_invitation invitation = {
+		.name = "shop", .profile = PROFILE_SHARED, .valid_s = HOUR_S, .now_s = NOW_S};
+	struct buffer text = BUFFER_INIT(ENROL_TOKEN_BYTES_MAX), sealed;
+	struct enrol_site site;
+	struct token token;
+	size_t count;
+
+	(void)state;
+	failing_new_directory();
+	start();
+	assert_int_equal(enrol_hub_add(rig.hub, &invitation, &text, rig.problem), ERR_OK);
+	assert_int_equal(token_parse(buffer_bytes(&text), &token, rig.problem), ERR_OK);
+	rig.now_s = join(token).expires_s + ENROL_READMIT_DAYS * DAY - HOUR_S;
+	sealed = revoke_site();
+	restore();
+	assert_int_equal(enrol_hub_take_revocations(rig.hub, buffer_bytes(&sealed), rig.now_s + 1,
+						    &count, rig.problem),
+			 ERR_OK);
+	assert_int_equal(count, 0);
+	assert_int_equal(take_revocations(&sealed), ERR_OK);
+	assert_true(enrol_hub_find(rig.hub, "shop", &site));
+	assert_int_equal(site.state, SITE_REMOVED);
+	assert_int_equal(site.profile, PROFILE_SHARED);
+	buffer_fini(&text);
+	buffer_fini(&sealed);
+	enrol_hub_close(rig.hub);
+}
+
+/* A command is another process, so the server's list in memory lacks the new token. */
+static void test_a_rejoin_does_not_replace_a_later_token_that_is_only_on_disk(void **state)
+{
+	struct enrol_certified certified;
+	struct enrol_hub *server;
+	struct link_peer peer;
+	bool has_rejoined;
+
+	(void)state;
+	failing_new_directory();
+	start();
+	peer = join(invite());
+	restore();
+	server = rig.hub;
+	assert_int_equal(enrol_hub_open(".", rig.now_s, &rig.hub, rig.problem), ERR_OK);
+	invite();
+	enrol_hub_close(rig.hub);
+	rig.hub = server;
+	certified = (struct enrol_certified){peer.name, peer.serial, peer.comment};
+	assert_int_equal(
+		enrol_hub_rejoin(rig.hub, &certified, rig.now_s, &has_rejoined, rig.problem),
+		ERR_OK);
+	assert_false(has_rejoined);
+	enrol_rig_reopen(&rig);
+	assert_false(is_admitted(peer));
+	enrol_hub_close(rig.hub);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -301,6 +505,13 @@ int main(void)
 		failing_test(test_only_the_entry_of_the_certificate_itself_rejoins),
 		failing_test(test_the_later_decision_about_a_name_wins),
 		failing_test(test_the_token_of_a_removed_site_admits_no_other_machine),
+		failing_test(test_a_site_stores_both_removals_of_one_second),
+		failing_test(test_revocations_with_another_key_replace_later_ones),
+		failing_test(test_revocations_of_an_impossible_size_are_ignored),
+		failing_test(test_a_missing_removal_does_not_bring_an_outdated_one_along),
+		failing_test(test_revocations_contain_the_newest_removals),
+		failing_test(test_a_revocation_restores_the_profile_until_the_site_is_forgotten),
+		failing_test(test_a_rejoin_does_not_replace_a_later_token_that_is_only_on_disk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
