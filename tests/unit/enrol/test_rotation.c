@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A hub gets another CA while its sites go on. */
 #include "sync/enrol/box.h"
+#include "sync/enrol/bundle_base.h"
 #include "sync/enrol/certificate.h"
 #include "sync/enrol/rotation.h"
 #include "tests/unit/enrol/enrol_rig.h"
@@ -214,6 +215,102 @@ static void test_one_of_several_hubs_is_given_both_steps(void **state)
 	enrol_rig_close(&source);
 }
 
+/* Records that the follower has stored the hub's current files. */
+static void confirm_files(struct enrol_rig *rig)
+{
+	struct buffer bundle = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX);
+
+	assert_int_equal(identity_bundle_gather(rig->hub_dir, &bundle, rig->problem), ERR_OK);
+	assert_int_equal(bundle_base_save(rig->hub_dir, buffer_bytes(&bundle), rig->problem),
+			 ERR_OK);
+	identity_bundle_fini(&bundle);
+}
+
+/* Returns a site of a hub that has begun a rotation of which its follower knows nothing. */
+static struct enrol_self *rotate_with_follower(struct enrol_rig *rig)
+{
+	struct enrol_self *berlin;
+
+	enrol_rig_open(rig);
+	enrol_hub_note_follower(rig->hub, true);
+	berlin = join(rig, "berlin");
+	assert_int_equal(enrol_rig_renew(rig, berlin), ERR_OK);
+	confirm_files(rig);
+	assert_int_equal(enrol_hub_rotate(rig->hub, rig->now_s, rig->problem), ERR_OK);
+	return berlin;
+}
+
+static void test_a_renewal_waits_until_the_follower_has_the_new_ca(void **state)
+{
+	struct enrol_rig rig;
+	struct enrol_self *berlin = rotate_with_follower(&rig);
+
+	(void)state;
+	assert_int_equal(enrol_rig_renew(&rig, berlin), ERR_BUSY);
+	assert_true(can_link(&rig, berlin));
+	confirm_files(&rig);
+	assert_int_equal(enrol_rig_renew(&rig, berlin), ERR_OK);
+	enrol_self_close(berlin);
+	enrol_rig_close(&rig);
+}
+
+static void test_an_urgent_renewal_does_not_wait_for_the_follower(void **state)
+{
+	struct enrol_rig rig;
+	struct enrol_self *berlin = rotate_with_follower(&rig);
+
+	(void)state;
+	rig.now_s += (ENROL_SITE_DAYS - 30) * DAY - 1;
+	assert_int_equal(enrol_rig_renew(&rig, berlin), ERR_BUSY);
+	rig.now_s++;
+	assert_int_equal(enrol_rig_renew(&rig, berlin), ERR_OK);
+	enrol_self_close(berlin);
+	enrol_rig_close(&rig);
+}
+
+static void test_a_repeated_join_does_not_wait_for_the_follower(void **state)
+{
+	struct enrol_rig rig;
+	struct token token;
+
+	(void)state;
+	enrol_self_close(rotate_with_follower(&rig));
+	snprintf(rig.site_dir, sizeof(rig.site_dir), "%s/paris", rig.base);
+	assert_int_equal(enrol_rig_add(&rig, "paris", &token), ERR_OK);
+	rig.is_answer_lost = true;
+	assert_int_not_equal(enrol_rig_join(&rig, &token, false), ERR_OK);
+	rig.is_answer_lost = false;
+	assert_int_equal(enrol_rig_join(&rig, &token, false), ERR_OK);
+	enrol_rig_close(&rig);
+}
+
+static void test_no_certificate_outlasts_the_ca(void **state)
+{
+	struct enrol_credentials credentials;
+	struct enrol_self *berlin;
+	struct enrol_site site;
+	struct enrol_rig rig;
+	int64_t ca_until_s;
+	X509 *ca;
+
+	(void)state;
+	enrol_rig_open(&rig);
+	assert_true(enrol_hub_credentials(rig.hub, &credentials));
+	ca = certificate_read(bytes_of_string(credentials.ca), 0);
+	ca_until_s = certificate_until_s(ca);
+	X509_free(ca);
+	free(credentials.ca), free(credentials.certificate), free(credentials.key);
+
+	rig.now_s = ca_until_s - DAY;
+	berlin = join(&rig, "berlin");
+	assert_true(enrol_rig_find(&rig, "berlin", &site));
+	assert_int_equal(site.expires_s, ca_until_s);
+	rig.now_s = ca_until_s;
+	assert_int_equal(enrol_rig_renew(&rig, berlin), ERR_MALFORMED);
+	enrol_self_close(berlin);
+	enrol_rig_close(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -221,6 +318,10 @@ int main(void)
 		cmocka_unit_test(test_a_hub_gets_another_ca_and_its_sites_go_on),
 		cmocka_unit_test(test_another_process_begins_and_ends_it),
 		cmocka_unit_test(test_who_asks_right_after_the_beginning_hears_of_it),
+		cmocka_unit_test(test_a_renewal_waits_until_the_follower_has_the_new_ca),
+		cmocka_unit_test(test_an_urgent_renewal_does_not_wait_for_the_follower),
+		cmocka_unit_test(test_a_repeated_join_does_not_wait_for_the_follower),
+		cmocka_unit_test(test_no_certificate_outlasts_the_ca),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

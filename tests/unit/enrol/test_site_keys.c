@@ -5,6 +5,7 @@
 #include "sync/enrol/file.h"
 #include "sync/enrol/key_claim.h"
 #include "sync/enrol/message.h"
+#include "sync/enrol/rotation.h"
 #include "tests/unit/enrol/enrol_rig.h"
 
 static struct enrol_rig rig;
@@ -223,6 +224,29 @@ static void a_hub_without_its_etcd_renews_but_changes_no_key(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void a_new_key_does_not_wait_for_the_follower_to_store_a_new_ca(void **state)
+{
+	(void)state;
+	enrol_hub_note_follower(rig.hub, true);
+	assert_int_equal(enrol_hub_rotate(rig.hub, rig.now_s, rig.problem), ERR_OK);
+	add_key();
+	assert_int_equal(ask(0), ERR_BUSY);
+	renew(1);
+}
+
+/* The site's public key is no secret, so only the signature shows who asks. */
+static void a_request_with_a_wrong_signature_gets_no_certificate(void **state)
+{
+	struct enrol_request decoded;
+
+	(void)state;
+	assert_int_equal(ask(0), ERR_OK);
+	assert_int_equal(enrol_request_decode(buffer_bytes(&request), &decoded), ERR_OK);
+	((uint8_t *)decoded.csr.data)[decoded.csr.size - 1] ^= 1;
+	assert_int_equal(send_request(), ERR_MALFORMED);
+	assert_int_equal(answer.size, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -235,6 +259,8 @@ int main(void)
 		TEST(a_hub_restored_to_an_earlier_join_still_votes),
 		TEST(a_corrupt_file_is_noticed_and_does_not_prevent_renewal),
 		TEST(a_hub_without_its_etcd_renews_but_changes_no_key),
+		TEST(a_new_key_does_not_wait_for_the_follower_to_store_a_new_ca),
+		TEST(a_request_with_a_wrong_signature_gets_no_certificate),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
