@@ -354,6 +354,10 @@ static void test_the_site_enforces_its_configuration(void **state)
 		 HELD_REFUSED},
 		{NODE, "gates: {}", HELD_APPLIED},
 		{NODE, "gates: {breaker: {hold-last-node: true}}", HELD_REFUSED},
+		{NODE, "gates: {breaker: {hold-last-node: false}}", HELD_APPLIED},
+		{SHOP, "gates: {breaker: {hold-last-node: true}}", HELD_APPLIED},
+		{SHOP, "gates: {breaker: {cluster-scoped-deletes: 0}}", HELD_APPLIED},
+		{NULL, "gates: {breaker: {cluster-scoped-deletes: 3}}", HELD_APPLIED},
 		{NULL, "gates: {breaker: {deletes: 100}}", HELD_REFUSED},
 	};
 
@@ -391,6 +395,112 @@ static void test_a_guard_does_not_hide_a_gate(void **state)
 	end();
 }
 
+/* The site decides to hold Secrets after the breaker has held their deletion. */
+static void test_the_hub_cannot_approve_a_mass_deletion_of_held_secrets(void **state)
+{
+	char key[64];
+
+	(void)state;
+	start("gates: {}");
+	for (int deletes = 0; deletes < 2; deletes++) {
+		for (unsigned i = 0; i < 120; i++) {
+			snprintf(key, sizeof(key), "/registry/secrets/bank/%03u", i);
+			if (deletes)
+				rig_delete(hub, key);
+			else
+				rig_put(site, key, OBJECT(""));
+		}
+		pass_seconds(10);
+	}
+	assert_int_equal(view()->report.set_count, 1);
+	part();
+	decide("approve");
+	configure("gates: {secrets: hold}", true);
+	reconnect();
+	expect_outcome(0, HELD_REFUSED, 0);
+	assert_non_null(rig_get(site, key));
+	end();
+}
+
+static void test_a_decision_about_a_namespace_covers_its_held_contents(void **state)
+{
+	(void)state;
+	for (int approves = 0; approves < 2; approves++) {
+		start("gates: {}");
+		hold_deletion(SHOP);
+		rig_delete(hub, "/registry/secrets/shop/a");
+		pass_seconds(70);
+		assert_int_equal(view()->report.set_count, 1);
+		assert_int_equal(view()->report.count, 2);
+		decide(approves ? "approve" : "reject");
+		pass_seconds(10);
+		expect_outcome(0, HELD_APPLIED, 2);
+		assert_int_equal(is_deleting(site, SHOP), approves);
+		assert_int_equal(!rig_get(site, "/registry/secrets/shop/a"), approves);
+		end();
+	}
+}
+
+static void test_a_decision_is_outdated_if_the_site_has_decided_first(void **state)
+{
+	(void)state;
+	start("gates: {}");
+	hold_deletion(SHOP);
+	part();
+	decide("approve");
+	ask(BERLIN, "pending reject --all");
+	reconnect();
+	expect_outcome(0, HELD_OUTDATED, 0);
+	assert_false(is_deleting(site, SHOP));
+	end();
+}
+
+/* The site checks the set, and a client deletes the last key before the writer has reached it. */
+static bool delete_the_last_key(struct rig_link *link, struct bytes bytes)
+{
+	if (kind_of(bytes) != MESSAGE_HELD_DECISION)
+		return false;
+	rig.spy = spy;
+	rig.is_slow = true;
+	rig_deliver(link, bytes);
+	rig_delete(site, numbered(399));
+	rig.is_slow = false;
+	return true;
+}
+
+static void test_a_key_that_the_site_deletes_meanwhile_counts_only_as_approved(void **state)
+{
+	(void)state;
+	for (int approves = 0; approves < 2; approves++) {
+		start("gates: {}");
+		hold_mass_deletion();
+		rig.spy = delete_the_last_key;
+		decide(approves ? "approve" : "reject");
+		pass_seconds(10);
+		expect_outcome(0, approves ? HELD_APPLIED : HELD_OUTDATED, 298 + approves);
+		assert_null(rig_get(site, numbered(399)));
+		end();
+	}
+}
+
+static void test_an_interrupted_decision_is_audited_when_another_replaces_it(void **state)
+{
+	(void)state;
+	start("gates: {}");
+	hold_mass_deletion();
+	site->takes_back = 2;
+	decide("approve");
+	restart(site);
+	decide("reject");
+	assert_int_equal(audited[BERLIN], 0);
+	reconnect();
+	expect_outcome(0, HELD_OUTDATED, PAGE_KEYS_MAX);
+	expect_outcome(1, HELD_OUTDATED, 0);
+	assert_int_equal(audited[BERLIN], 2);
+	expect_counts(BERLIN, 0, 0, 299 - PAGE_KEYS_MAX);
+	end();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -404,6 +514,12 @@ int main(void)
 		cmocka_unit_test(test_a_waiting_decision_can_be_replaced),
 		cmocka_unit_test(test_the_site_enforces_its_configuration),
 		cmocka_unit_test(test_a_guard_does_not_hide_a_gate),
+		cmocka_unit_test(test_the_hub_cannot_approve_a_mass_deletion_of_held_secrets),
+		cmocka_unit_test(test_a_decision_about_a_namespace_covers_its_held_contents),
+		cmocka_unit_test(test_a_decision_is_outdated_if_the_site_has_decided_first),
+		cmocka_unit_test(
+			test_a_key_that_the_site_deletes_meanwhile_counts_only_as_approved),
+		cmocka_unit_test(test_an_interrupted_decision_is_audited_when_another_replaces_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
