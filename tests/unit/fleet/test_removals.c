@@ -214,6 +214,72 @@ static void an_approval_after_a_restore_of_the_hub_covers_all_sites(void **state
 	assert_string_equal(database_at(OSLO, "spec.serviceName"), "b");
 }
 
+/* --- deletions at the fleet apiserver --------------------------------------------------------- */
+
+#define TERMINATING(finalizer) \
+	"'deletionTimestamp':'2026-01-01T00:00:00Z','finalizers':['" finalizer "'],"
+
+static bool exists_at_fleet(const char *key)
+{
+	return hub_get(TEXT(FLEET_OBJECTS "%s", key)).size;
+}
+
+static void a_custom_finalizer_keeps_only_an_object_without_a_placement(void **state)
+{
+	const struct bytes value = config_map(FLEET_UID, TERMINATING("example.com/keep"), "");
+
+	(void)state;
+	begin();
+	settle();
+	hub_put(FLEET_OBJECTS SETTINGS, value);
+	hub_put(FLEET_OBJECTS "configmaps/tools/kept", value);
+	hub_put(FLEET_OBJECTS "configmaps/tools/orphaning",
+		config_map(FLEET_UID, TERMINATING("orphan"), ""));
+	settle();
+	assert_false(exists_at_fleet(SETTINGS));
+	assert_true(exists_at_fleet("configmaps/tools/kept"));
+	assert_false(exists_at_fleet("configmaps/tools/orphaning"));
+}
+
+/* The apiserver deletes the objects of a definition, and then the definition. */
+static void a_terminating_definition_is_left_to_the_apiserver(void **state)
+{
+	const char *key = "apiextensions.k8s.io/customresourcedefinitions/widgets.example.com";
+
+	(void)state;
+	begin();
+	hub_put(TEXT(FLEET_OBJECTS "%s", key),
+		JSON("{'apiVersion':'apiextensions.k8s.io/v1','kind':'CustomResourceDefinition',"
+		     "'metadata':{%s'name':'widgets.example.com','uid':'%s',"
+		     "'labels':{'kedge.dev/placement':'shop'}}}",
+		     TERMINATING("customresourcecleanup.apiextensions.k8s.io"), FLEET_UID));
+	settle();
+	assert_true(exists_at_fleet(key));
+}
+
+static void a_large_namespace_is_deleted_after_all_its_objects(void **state)
+{
+	enum { OBJECTS = 100 }; /* This takes several batches. */
+
+	(void)state;
+	begin();
+	for (int i = 0; i < OBJECTS; i++)
+		hub_put(TEXT(FLEET_OBJECTS "configmaps/tools/%d", i),
+			config_map(FLEET_UID, "", ""));
+	hub_put(FLEET_OBJECTS "configmaps/tools-2/a", config_map(FLEET_UID, "", ""));
+	settle();
+	hub_put(FLEET_OBJECTS "namespaces/tools",
+		object_of("Namespace", FLEET_UID, "'deletionTimestamp':'2026-01-01T00:00:00Z',",
+			  "'spec':{'finalizers':['kubernetes']}"));
+	for (int steps = 0; exists_at_fleet("namespaces/tools"); steps++) {
+		assert_true(steps < HUB_STEPS_MAX);
+		hub_step();
+	}
+	for (int i = 0; i < OBJECTS; i++)
+		assert_false(exists_at_fleet(TEXT("configmaps/tools/%d", i)));
+	assert_true(exists_at_fleet("configmaps/tools-2/a"));
+}
+
 /* --- failed allocations in Jansson ------------------------------------------------------------ */
 
 #define PADDING_BYTES 3000
@@ -319,6 +385,9 @@ int main(void)
 		cmocka_unit_test(a_lack_of_memory_does_not_delete_orphaned_dependents),
 		cmocka_unit_test(a_lack_of_memory_does_not_lose_a_rollout_or_placement),
 		cmocka_unit_test(a_lack_of_memory_does_not_empty_a_record),
+		cmocka_unit_test(a_custom_finalizer_keeps_only_an_object_without_a_placement),
+		cmocka_unit_test(a_terminating_definition_is_left_to_the_apiserver),
+		cmocka_unit_test(a_large_namespace_is_deleted_after_all_its_objects),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);
