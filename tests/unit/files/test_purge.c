@@ -26,9 +26,10 @@ static _Thread_local time_t skipped_s;
 static struct purge_counts counts;
 static char problem[PROBLEM_BYTES];
 static struct scene {
-	bool has_engine, is_added_again, is_etcd_down;
+	bool has_engine, is_added_again, is_etcd_down, is_delete_lost, stops;
 	int failing_op, list_changes;
 	int answers, etcd_deletes;
+	const struct stamper *removed;
 } scene;
 
 /* --- the hub's surroundings ------------------------------------------------------------------- */
@@ -77,6 +78,12 @@ WRAP(sites_tick, void, (struct sync_hub * of))
 	(void)of;
 }
 
+WRAP(stampers_remove, void, (struct stampers * stampers, const struct stamper *stamper))
+{
+	(void)stampers;
+	scene.removed = stamper;
+}
+
 WRAP(rules_registry, struct bytes, (const struct rules *rules))
 {
 	(void)rules;
@@ -118,6 +125,11 @@ WRAP(etcd_txn_delete_ranges, enum status,
       struct etcd_txn_answer *answer, char *why))
 {
 	(void)client;
+	if (scene.is_delete_lost) {
+		answer->is_done = true;
+		snprintf(why, PROBLEM_BYTES, "etcd did not answer");
+		return STATUS_UNAVAILABLE;
+	}
 	why[0] = 0;
 	assert_true(bytes_equal(txn->deletes[1], BYTES_LITERAL("/sites/rome/")));
 	assert_true(bytes_equal(ends[1], BYTES_LITERAL("/sites/rome0")));
@@ -144,6 +156,7 @@ static bool purge(const char *name, bool is_dry_run)
 		struct op copy = *op;
 
 		submitted = NULL;
+		host.is_stopping |= scene.stops;
 		op->err = --scene.failing_op ? rig_do(&rig, &copy) : ERR_NO_SPACE;
 	}
 	skipped_s = 0;
@@ -254,6 +267,43 @@ static void test_a_refused_purge_deletes_nothing(void **state)
 	host.hub = sites.hub;
 }
 
+static void test_a_purge_ends_when_the_server_stops(void **state)
+{
+	(void)state;
+	failing_new_directory();
+	fill();
+	scene.stops = true;
+	assert_false(purge("rome", false));
+	scene.stops = false;
+	host.is_stopping = false;
+	assert_non_null(rig_get(&rig, "/sites/rome/a", 0));
+	complete();
+	assert_purged();
+}
+
+static void test_a_purge_detaches_only_the_last_stamper_of_its_site(void **state)
+{
+	static const char *const names[] = {"rome2", "rome", "rome"};
+	static struct daemon_site left[3];
+	static struct sync_site past[3];
+	static struct stamper stampers[3];
+
+	(void)state;
+	failing_new_directory();
+	fill();
+	for (size_t i = 0; i < 3; i++) {
+		snprintf(past[i].name, sizeof(past[i].name), "%s", names[i]);
+		past[i].stamper = &stampers[i];
+		stampers[i].is_attached = i != 1;
+		left[i].site = &past[i];
+		list_append(&hub.past, &left[i].node);
+	}
+	assert_true(purge("rome", false));
+	list_init(&hub.past);
+	assert_ptr_equal(scene.removed, &stampers[2]);
+	assert_true(stampers[0].is_attached && !stampers[2].is_attached);
+}
+
 static bool may_belong_to_a_twin(struct record_name record)
 {
 	struct bytes first = slice_until(record_bytes(&record), '/');
@@ -286,6 +336,8 @@ static void test_a_twin_in_etcd_is_deleted_only_while_the_site_is_removed(void *
 	assert_true(purge("rome", true));
 	scene.is_etcd_down = true;
 	assert_refused("rome", "etcd is down");
+	scene.is_delete_lost = true;
+	assert_refused("rome", "did not answer");
 	scene.list_changes = 100;
 	assert_refused("rome", "keeps changing");
 	scene.is_added_again = true;
@@ -330,6 +382,8 @@ int main(void)
 		failing_test(test_a_refused_purge_deletes_nothing),
 		cmocka_unit_test(test_no_twin_has_the_name_of_a_shared_record),
 		failing_test(test_a_twin_in_etcd_is_deleted_only_while_the_site_is_removed),
+		failing_test(test_a_purge_ends_when_the_server_stops),
+		failing_test(test_a_purge_detaches_only_the_last_stamper_of_its_site),
 	};
 
 	return cmocka_run_group_tests(tests, hub_setup, hub_teardown);
