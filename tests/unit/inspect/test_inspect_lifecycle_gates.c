@@ -248,6 +248,111 @@ static void test_hold_if_counts_each_deletion_once(void **state)
 	finish();
 }
 
+/* The site's namespace replaces that of the hub, until an operator chooses the other one. */
+static void test_a_namespace_that_both_sides_have_created_is_no_deletion(void **state)
+{
+	const char *key = "/registry/namespaces/bank";
+
+	(void)state;
+	start("{}");
+	rig_put(site, key, config_map("local", "red", "1"));
+	put_at(site, "/registry/configmaps/bank/a", "ConfigMap", "", "");
+	rig_put(hub, key, config_map("remote", "blue", "1"));
+	put("/registry/configmaps/bank/b", "");
+	deliver();
+	assert_non_null(strstr(rig_get(hub, key), "local"));
+	ask(HUB, "conflicts resolve namespaces/bank --take hub");
+	deliver();
+	assert_non_null(strstr(rig_get(site, key), "remote"));
+	finish();
+}
+
+static void test_the_guard_does_not_hold_the_successor_of_a_terminating_namespace(void **state)
+{
+	(void)state;
+	start("{}");
+	put(APP, "");
+	deliver();
+	put(SHOP, DELETING);
+	deliver();
+	decide("pending approve " SHOP);
+	rig_delete(hub, SHOP);
+	rig_put(hub, SHOP, config_map("second", "red", "1"));
+	deliver();
+	assert_non_null(strstr(rig_get(site, SHOP), "second"));
+	finish();
+}
+
+/* The key /registry/health is no object, and precedes the Pods. */
+static void test_the_guard_counts_only_objects_that_somebody_has_created(void **state)
+{
+	static const char *const keys[] = {NULL, "/registry/serviceaccounts/shop/web",
+					   "/registry/pods/shop/web"};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
+		start("{}");
+		rig_put(site, "/registry/health", "{}");
+		put_at(site, "/registry/configmaps/shop/kube-root-ca.crt", "ConfigMap", "", "");
+		put_at(site, "/registry/events/shop/started", "Event", "", "");
+		put_at(site, "/registry/serviceaccounts/shop/default", "ServiceAccount", "", "");
+		if (keys[i])
+			put_at(site, keys[i], "Thing", "", "");
+		put(SHOP, DELETING);
+		deliver();
+		assert_int_equal(is_intact(site, SHOP), keys[i] != NULL);
+		end();
+	}
+}
+
+static void test_each_limit_for_cluster_scoped_kinds_works_without_the_other(void **state)
+{
+	static const struct {
+		const char *gates;
+		unsigned nodes, deletes, held;
+	} cases[] = {
+		{"{breaker: {cluster-scoped-deletes: 0}}", 6, 5, 0},
+		{"{breaker: {cluster-scoped-deletes: 0}}", 6, 6, 6},
+		{"{breaker: {hold-last-node: false}}", 1, 1, 0},
+		{"{breaker: {hold-last-node: false}}", 6, 4, 4},
+		{"{breaker: {cluster-scoped-deletes: 0, hold-last-node: false}}", 6, 6, 0},
+		{"{breaker: {cluster-scoped-percent: 50}}", 8, 4, 0},
+		{"{breaker: {cluster-scoped-percent: 50}}", 8, 5, 5},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+		start(cases[i].gates);
+		put_many(NODES, 0, cases[i].nodes, "");
+		deliver();
+		put_many(NODES, 0, cases[i].deletes, DELETING);
+		deliver();
+		expect_held(cases[i].held);
+		end();
+	}
+}
+
+/* The rig's clock stands still, so the last folders replace each other and are never counted. */
+static void test_the_last_node_is_held_among_more_folders_than_the_breaker_tracks(void **state)
+{
+	char key[64];
+
+	(void)state;
+	start("{}");
+	for (int deletes = 0; deletes < 2; deletes++) {
+		for (unsigned i = 0; i < BREAKER_FOLDERS_MAX + 8; i++) {
+			snprintf(key, sizeof(key), "/registry/configmaps/n%u/a", i);
+			put(key, deletes ? DELETING : "");
+		}
+		put(NODES "0", deletes ? DELETING : "");
+		put("/registry/pods/shop/a", deletes ? DELETING : "");
+		deliver();
+	}
+	assert_true(is_intact(site, NODES "0"));
+	expect_held(1);
+	end();
+}
+
 /* --- dependent changes ------------------------------------------------------------------------ */
 
 static void test_a_database_is_held_as_a_whole_in_any_order(void **state)
@@ -530,6 +635,13 @@ int main(void)
 		cmocka_unit_test(
 			test_an_owner_that_has_become_unreadable_keeps_its_dependents_held),
 		cmocka_unit_test(test_a_site_with_another_etcd_prefix_has_all_gates),
+		cmocka_unit_test(test_a_namespace_that_both_sides_have_created_is_no_deletion),
+		cmocka_unit_test(
+			test_the_guard_does_not_hold_the_successor_of_a_terminating_namespace),
+		cmocka_unit_test(test_the_guard_counts_only_objects_that_somebody_has_created),
+		cmocka_unit_test(test_each_limit_for_cluster_scoped_kinds_works_without_the_other),
+		cmocka_unit_test(
+			test_the_last_node_is_held_among_more_folders_than_the_breaker_tracks),
 	};
 	int failed = 0;
 
