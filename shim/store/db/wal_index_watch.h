@@ -3,8 +3,7 @@
  *
  * SQLite maps the index and never syncs it, so it sees no such error.  The kernel may then drop the
  * page, and read its older contents from the disk.  The next commit would overwrite acknowledged
- * commits in the WAL, and a checkpoint would omit them.  The next start builds a new index, unless
- * another process still has the database open.
+ * commits in the WAL, and a checkpoint would omit them.  The next start builds a new index.
  *
  * Ownership: zeroed memory .. wal_index_watch_close().  Close all connections to the database
  * first, because closing any descriptor of the index releases the locks of the whole process.

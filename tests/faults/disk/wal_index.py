@@ -7,6 +7,7 @@ The kernel then replaces the index in the server's memory with the older one fro
 import contextlib
 import os
 import pathlib
+import subprocess
 import sys
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
@@ -16,6 +17,11 @@ from machines import Member, encode, run_all  # noqa: E402
 from slowdisk import SlowDisk, is_possible  # noqa: E402
 
 HEADER_BYTES = 48
+READER = """import signal, sqlite3, sys
+database = sqlite3.connect(sys.argv[1])
+print(database.execute("PRAGMA user_version").fetchall(), flush=True)
+signal.pause()
+"""
 
 
 def lose_index_update(server, disk, keys):
@@ -41,7 +47,14 @@ def lose_index_update(server, disk, keys):
     return True
 
 
-def older_index(site, action):
+def hold_open(stack, database):
+    """While another process has the database open, SQLite keeps the index at a start."""
+    reader = stack.enter_context(subprocess.Popen([sys.executable, "-c", READER, database], stdout=subprocess.PIPE))
+    stack.callback(reader.kill)
+    require("another process reads the database", reader.stdout.readline())
+
+
+def older_index(site, action, with_reader=False):
     if not is_possible():
         raise Skipped("this user cannot open /dev/fuse")
     server, keys = Member(site, "server"), []
@@ -51,6 +64,8 @@ def older_index(site, action):
         server.directory = pathlib.Path(disk.path, "data")
         server.start()
         server.keys()
+        if with_reader:
+            hold_open(stack, server.directory / "kedge.db")
         require("a write of the index fails", any(lose_index_update(server, disk, keys) for _ in range(5)))
         if action == "stop":
             server.stop()
@@ -67,4 +82,5 @@ def older_index(site, action):
 
 
 if __name__ == "__main__":
-    sys.exit(run_all(globals(), sys.argv[2:] or ["older_index:put", "older_index:defragment", "older_index:stop"]))
+    sys.exit(run_all(globals(), sys.argv[2:] or [
+        "older_index:put", "older_index:defragment", "older_index:stop", "older_index:put:with-reader"]))
