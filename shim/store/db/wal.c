@@ -143,6 +143,19 @@ static int rewrite(int fd)
 	return got < 0 || fsync(fd) ? errno : 0;
 }
 
+/* SQLite rebuilds the index by itself only if no other process has the database open. */
+static enum err discard_index(const char *db_path, char problem[STORE_PROBLEM_BYTES])
+{
+	int error = wal_is_in_use(db_path) ? wal_index_invalidate(db_path) : 0;
+
+	if (!error || error == ENOENT)
+		return ERR_OK;
+	return problem_say(problem, ERR_STORAGE,
+			   "cannot write %s-shm: %s. Check the disk, and the owner and permissions "
+			   "of the file",
+			   db_path, strerror(error));
+}
+
 enum err wal_rewrite(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 {
 	char *path = NULL;
@@ -160,5 +173,5 @@ enum err wal_rewrite(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 			    "the owner and permissions of the file",
 			    path, strerror(failed));
 	free(path);
-	return failed && failed != ENOENT ? ERR_STORAGE : ERR_OK;
+	return failed && failed != ENOENT ? ERR_STORAGE : discard_index(db_path, problem);
 }

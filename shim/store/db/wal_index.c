@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/db/wal_index.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -30,15 +31,22 @@ static bool is_valid(const uint32_t *words)
 	       sum.b == words[WORD_SUM + 1];
 }
 
+static int open_index(const char *db_path, int flags)
+{
+	char path[PATH_MAX];
+
+	if (snprintf(path, sizeof(path), "%s-shm", db_path) < (int)sizeof(path))
+		return open(path, flags | O_CLOEXEC);
+	errno = ENAMETOOLONG;
+	return -1;
+}
+
 struct wal_index wal_index_read(const char *db_path)
 {
 	struct wal_index index = {0};
 	uint32_t words[HEADER_WORDS];
-	char path[PATH_MAX];
-	int fd = -1;
+	int fd = open_index(db_path, O_RDONLY);
 
-	if (snprintf(path, sizeof(path), "%s-shm", db_path) < (int)sizeof(path))
-		fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return index;
 	if (pread(fd, words, sizeof(words), 0) == (ssize_t)sizeof(words) && is_valid(words)) {
@@ -50,4 +58,15 @@ struct wal_index wal_index_read(const char *db_path)
 	}
 	close(fd);
 	return index;
+}
+
+int wal_index_invalidate(const char *db_path)
+{
+	static const uint32_t zeros[WORD_CHECKPOINTED]; /* both copies of the header */
+	int fd = open_index(db_path, O_RDWR);
+	int error = fd < 0 || pwrite(fd, zeros, sizeof(zeros), 0) < 0 ? errno : 0;
+
+	if (fd >= 0)
+		close(fd);
+	return error;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* wal_index.h - reads the header of the WAL index (the -shm file) that an earlier process left.
+/* wal_index.h - the header of the WAL index (the -shm file) that an earlier process left.
  *
  * SQLite updates the header after it has synced a commit, and never syncs the index.  So the header
  * names the last commit after a kill, and that commit or an earlier one after a power cut.
@@ -20,5 +20,7 @@ struct wal_index {
 };
 
 struct wal_index wal_index_read(const char *db_path);
+/* Zeroes the header, so that the next connection recovers the index.  Returns 0 or an errno. */
+int wal_index_invalidate(const char *db_path);
 
 #endif

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/db/wal_index_watch.h"
 
-#include "shim/base/log.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -12,14 +10,13 @@
 
 /* The kernel reports the errors of the whole file, but waits only for writes in the given range. */
 #define BEYOND_THE_END (1 << 30)
-#define HEADER_BYTES 96 /* both copies: https://www.sqlite.org/walformat.html, section 2.1 */
 
 enum err wal_index_watch_open(struct wal_index_watch *watch, const char *db_path)
 {
 	char path[PATH_MAX];
 
 	snprintf(path, sizeof(path), "%s-shm", db_path);
-	watch->fd = open(path, O_RDWR | O_CLOEXEC);
+	watch->fd = open(path, O_RDONLY | O_CLOEXEC);
 	watch->is_open = watch->fd >= 0;
 	return watch->is_open ? ERR_OK
 			      : fault(ERR_STORAGE, "cannot open %s: %s", path, strerror(errno));
@@ -41,21 +38,8 @@ enum err wal_index_watch_check(struct wal_index_watch *watch)
 		     strerror(errno));
 }
 
-/* SQLite reuses an index that another process has open, unless its header is invalid. */
-static void invalidate(int fd)
-{
-	static const char zeros[HEADER_BYTES];
-
-	if (pwrite(fd, zeros, sizeof(zeros), 0) < 0)
-		log_warn("cannot invalidate the index of the WAL. Stop any other process that has "
-			 "the database open before the next start",
-			 LOG_STRING("error", strerror(errno)));
-}
-
 void wal_index_watch_close(struct wal_index_watch *watch)
 {
-	if (watch->has_failed)
-		invalidate(watch->fd);
 	if (watch->is_open)
 		close(watch->fd);
 	*watch = (struct wal_index_watch){0};

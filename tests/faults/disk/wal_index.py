@@ -69,6 +69,8 @@ def older_index(site, action, with_reader=False):
         require("a write of the index fails", any(lose_index_update(server, disk, keys) for _ in range(5)))
         if action == "stop":
             server.stop()
+        elif action == "kill":
+            server.kill()
         else:
             with contextlib.suppress(OSError):
                 server.call("kv/put" if action == "put" else "maintenance/defragment", key=encode(keys[0]))
@@ -78,9 +80,10 @@ def older_index(site, action, with_reader=False):
         require("every write is there", server.keys() == set(keys))
         server.put("later")
         require("no repair was needed", "corrupt" not in server.log.read_text())
-        require("the log names the cause", "failed to write the index of the WAL" in server.log.read_text())
+        if action != "kill":
+            require("the log names the cause", "failed to write the index of the WAL" in server.log.read_text())
 
 
 if __name__ == "__main__":
     sys.exit(run_all(globals(), sys.argv[2:] or [
-        "older_index:put", "older_index:defragment", "older_index:stop", "older_index:put:with-reader"]))
+        "older_index:" + case for case in ("put", "defragment", "stop", "put:with-reader", "kill:with-reader")]))
