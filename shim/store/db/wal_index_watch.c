@@ -18,8 +18,9 @@ enum err wal_index_watch_open(struct wal_index_watch *watch, const char *db_path
 	snprintf(path, sizeof(path), "%s-shm", db_path);
 	watch->fd = open(path, O_RDONLY | O_CLOEXEC);
 	watch->is_open = watch->fd >= 0;
-	return watch->is_open ? ERR_OK
-			      : fault(ERR_STORAGE, "cannot open %s: %s", path, strerror(errno));
+	if (watch->is_open || errno == ENOENT) /* A simulated disk has its index in memory. */
+		return ERR_OK;
+	return fault(ERR_STORAGE, "cannot open %s: %s", path, strerror(errno));
 }
 
 enum err wal_index_watch_check(struct wal_index_watch *watch)
