@@ -33,6 +33,7 @@ static void note_failure(struct checkpoint *checkpoint, enum err e)
 		give_up(checkpoint);
 }
 
+/* If a write of the WAL index has failed, this also turns off all later checkpoints. */
 static bool may_fold(struct checkpoint *checkpoint)
 {
 	enum err e = wal_index_watch_check(&checkpoint->conn->index_watch);

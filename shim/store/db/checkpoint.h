@@ -13,7 +13,7 @@
  *
  * After a failed sync nothing is folded any more, and the WAL stays in place for the next start:
  * the kernel forgets pages that it could not write, and SQLite takes those of earlier folds for
- * safe. That does not help where another process has the database open before, during and after it.
+ * safe. That does not help if another program, such as an sqlite3 shell, checkpoints the WAL first.
  *
  * SQLite's own way drops errors of checkpoints: a page that cannot be written would make the WAL
  * grow until the disk is full.  And a WAL cannot begin anew while anybody reads from it: a process

@@ -22,7 +22,7 @@ struct wal_index_watch {
 };
 
 enum err wal_index_watch_open(struct wal_index_watch *watch, const char *db_path);
-/* Returns ERR_STORAGE from the first failed write on.  It does not wait for the disk. */
+/* Returns ERR_STORAGE if any write of the index has failed.  It does not wait for the disk. */
 enum err wal_index_watch_check(struct wal_index_watch *watch);
 void wal_index_watch_close(struct wal_index_watch *watch);
 
