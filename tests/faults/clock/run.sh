@@ -303,10 +303,10 @@ part_renewal() {
 	clocks $((400 * day)) 0 0
 	serve
 	ok "a year ahead: renews at once" await is_renewed
-	issued >"$site/issued"
-	clocks $((35 * day)) 0 0
+	# The site renews as soon as its date changes, so the hub must already have the new date.
 	dir=$hub clocks $((35 * day)) 0 0
-	ok "35 days later: renews again" await is_renewed
+	clocks $((35 * day)) 0 0
+	ok "35 days later: renews again" await is_issued_after $(($(date +%s) + 34 * day))
 	end
 	clocks $((5 - $(date +%s))) 0 0
 	serve
@@ -319,6 +319,7 @@ part_renewal() {
 linked_since() { "$kedge" status --data-dir "$dir/data" --output json | grep "\"linked-since\": *\"$1"; }
 issued() { grep '^issued' "$dir/data/sync/site.pem"; }
 is_renewed() { prints_other "$(cat "$dir/issued")" issued; }
+is_issued_after() { [ "$(date -d "$(issued | cut -d ' ' -f 2)" +%s)" -gt "$1" ]; }
 
 run() {
 	part=$1 dir=$work/$1
