@@ -187,14 +187,12 @@ static enum err make_plan(struct rebuild *rebuild)
 	if (has_served(plan->options->data_dir))
 		seen_open(&seen, plan->options->data_dir);
 	plan->seen_revision = seen.revision;
+	plan->seen_cluster_id = seen.cluster_id;
+	seen_close(&seen);
 	if (!own->cluster_id)
-		own->cluster_id = seen.cluster_id;
+		own->cluster_id = plan->seen_cluster_id;
 	own->head = MAX(own->head, plan->options->known_head);
 	e = row_plan_make(plan, rebuild->problem);
-	if (own->cluster_id == seen.cluster_id && own->head < seen.revision &&
-	    !catalog_has_gap(own->log, INT64_MAX, INT64_MAX) && !(own->losses & LOSS_SETTINGS))
-		own->losses |= LOSS_TAIL;
-	seen_close(&seen);
 	outcome->losses |= own->losses;
 	outcome->head = own->head;
 	outcome->corrected_pages =
@@ -300,8 +298,14 @@ static enum err run(struct rebuild *rebuild)
 	enum err e = ERR_OK;
 
 	if (install_was_interrupted(options->data_dir)) {
+		if (options->is_dry_run)
+			return problem_say(
+				rebuild->problem, ERR_DAMAGED,
+				"an earlier repair was interrupted while it replaced the "
+				"database. Nothing was changed. To complete that repair, "
+				"start the server, or leave out --dry-run");
 		e = install_replace(options->data_dir, rebuild->problem);
-		if (e || (options->is_automatic && !options->is_dry_run))
+		if (e || options->is_automatic)
 			return e;
 	}
 	rebuild->was_missing = is_lost(rebuild);

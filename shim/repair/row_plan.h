@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* row_plan.h - decides which rows the repaired log gets, and writes them.
  *
- * Ownership: the caller sets the first five fields of a zeroed plan, and ends with
+ * Ownership: the caller sets the first six fields of a zeroed plan, and ends with
  * row_plan_fini().  Threads: one. */
 #ifndef SHIM_REPAIR_ROW_PLAN_H
 #define SHIM_REPAIR_ROW_PLAN_H
@@ -16,6 +16,7 @@ struct row_plan {
 	struct check_report *report;
 	struct rebuild_outcome *outcome;
 	int64_t seen_revision; /* by clients (seen.h) */
+	uint64_t seen_cluster_id;
 
 	struct donor donors[DONORS_MAX];
 	size_t donor_count;

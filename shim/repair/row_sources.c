@@ -88,6 +88,15 @@ static enum err add_uncertain_rows(struct row_plan *plan, const struct donor *do
 	return e;
 }
 
+/* Whether the log looks complete, but ends before a revision that clients have seen. */
+static bool lacks_seen_commits(const struct row_plan *plan)
+{
+	const struct remains *own = plan->own;
+
+	return own->cluster_id == plan->seen_cluster_id && own->head < plan->seen_revision &&
+	       !catalog_has_gap(own->log, INT64_MAX, INT64_MAX) && !(own->losses & LOSS_SETTINGS);
+}
+
 /* If the end of the log is lost, an intact donor that is newer than every row left takes the place
  * of the log.  Nothing proves that no write followed it, so a loss remains. */
 static void take_newer_log(struct row_plan *plan, const struct donor *donor)
@@ -124,6 +133,8 @@ static enum err reduce_loss(struct row_plan *plan)
 	struct remains *own = plan->own;
 	enum err e = ERR_OK;
 
+	if (lacks_seen_commits(plan))
+		own->losses |= LOSS_TAIL;
 	for (size_t i = 0; i < plan->donor_count; i++)
 		if (plan->donors[i].is_related)
 			take_newer_log(plan, &plan->donors[i]);
@@ -147,7 +158,8 @@ enum err row_plan_gather(struct row_plan *plan, char problem[PROBLEM_BYTES])
 	plan->report->rows_damaged = count_damaged(log);
 	for (size_t i = 0; i < options->donor_count && !e; i++)
 		e = add_donor(plan, &options->donors[i], problem);
-	has_damage = log->gap_count || plan->own->losses || count_damaged(log);
+	has_damage = log->gap_count || plan->own->losses || count_damaged(log) ||
+		     lacks_seen_commits(plan);
 	if (!e && has_damage)
 		e = add_local_snapshots(plan, problem);
 	if (!e)

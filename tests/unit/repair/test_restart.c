@@ -6,6 +6,7 @@
 #include "shim/base/small_file.h"
 #include "shim/pair/membership/unused_store.h"
 #include "shim/repair/install.h"
+#include "shim/snapshot/local_snapshots.h"
 #include "shim/snapshot/save.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/db/wal_index.h"
@@ -174,6 +175,71 @@ static void test_a_dry_run_creates_no_database(void **state)
 	assert_int_equal(access(site->db, F_OK), -1);
 }
 
+static void test_a_dry_run_does_not_complete_a_replacement(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	site_copy(site);
+	rig_down(&site->rig);
+	assert_int_equal(install_replace(site->rig.dir, problem), ERR_STORAGE);
+	assert_int_equal(rename(site->copy, inside(site, INSTALL_NEW_NAME)), 0);
+	site->options.is_automatic = false;
+	site->options.is_dry_run = true;
+	assert_int_equal(site_rebuild(site), ERR_DAMAGED);
+	assert_true(install_was_interrupted(site->rig.dir));
+	site->options.is_dry_run = false;
+	assert_exact(site);
+}
+
+/* Leaves a valid older database in the data directory, and the current one as the donor. */
+static void lose_commits_without_a_trace(struct site *site)
+{
+	fill(site);
+	site_copy(site);
+	site_write(site, 5, 0);
+	site_write(site, 6, 300);
+	rig_down(&site->rig);
+	assert_int_equal(renameat2(AT_FDCWD, site->db, AT_FDCWD, site->copy, RENAME_EXCHANGE), 0);
+	site->options.is_automatic = false;
+	site->options.accepted = LOSS_TAIL;
+}
+
+static void test_a_donor_supplies_commits_that_only_clients_have_seen(void **state)
+{
+	struct site *site = *state;
+
+	lose_commits_without_a_trace(site);
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	assert_int_equal(site->outcome.lost_from, site->head + 1);
+	site_verify(site);
+}
+
+static void test_a_local_snapshot_supplies_commits_that_only_clients_have_seen(void **state)
+{
+	struct site *site = *state;
+
+	lose_commits_without_a_trace(site);
+	site->options.donor_count = 0;
+	local_snapshots_remember(site->rig.dir, site->copy);
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	site_verify(site);
+}
+
+static void test_a_newer_donor_is_ignored_if_the_revision_was_seen_in_another_cluster(void **state)
+{
+	struct site *site = *state;
+	struct seen seen;
+
+	lose_commits_without_a_trace(site);
+	seen_open(&seen, site->rig.dir);
+	seen_set(&seen, seen.cluster_id + 1, seen.revision);
+	seen_close(&seen);
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	assert_int_equal(site->outcome.losses, 0);
+	assert_int_equal(site->outcome.head, site->head - 2);
+}
+
 static int deny_records(void *context, int action, const char *table, const char *column,
 			const char *database, const char *trigger)
 {
@@ -220,6 +286,10 @@ int main(void)
 		TEST(test_a_key_whose_lease_was_lost_with_the_wal_still_expires),
 		TEST(test_a_lease_is_protected_after_a_repair_with_new_revisions),
 		TEST(test_a_dry_run_creates_no_database),
+		TEST(test_a_dry_run_does_not_complete_a_replacement),
+		TEST(test_a_donor_supplies_commits_that_only_clients_have_seen),
+		TEST(test_a_local_snapshot_supplies_commits_that_only_clients_have_seen),
+		TEST(test_a_newer_donor_is_ignored_if_the_revision_was_seen_in_another_cluster),
 		TEST(test_an_older_database_gets_its_users_even_after_a_failed_start),
 	};
 
