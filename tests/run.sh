@@ -119,6 +119,7 @@ part batch_join bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub
 part spreadsheets tests/sync/hub/spreadsheets.py build/kedge exports headings refusals
 part image_prepare tests/cli/image.py build/kedge
 part hub_cleanup tests/sync/hub/cleanup.sh
+part removed_invitations tests/sync/hub/removed_invitations.py build/kedge
 part hub_restored tests/sync/hub/restored.sh
 part site_recovery tests/sync/hub/recovery.py build/kedge
 part lost_owners tests/sync/hub/lost_owners.py build/kedge

@@ -56,6 +56,8 @@ struct enrol_site {
 	int64_t added_s;		      /* when its newest token was made */
 	int64_t token_expires_s;
 	uint8_t verifier[32]; /* public half of the token's secret */
+	/* This invitation replaces a joined or removed entry, which a backup may have. */
+	bool has_predecessor;
 	/* From here on: once joined. */
 	int64_t joined_s;
 	uint8_t key[ENROL_KEY_BYTES];

@@ -200,6 +200,7 @@ static enum err add_site(const struct enrol_invitation *invitation, struct site_
 	const struct enrol_site *before = list_find(list, bytes_of_string(invitation->name));
 	int64_t decided_s = before ? list_decided_s(before) : 0;
 	bool is_new = !before;
+	bool has_predecessor = before && (before->state != SITE_INVITED || before->has_predecessor);
 	struct enrol_site *site = NULL;
 	enum err e = place_for(invitation, list, &site, problem);
 
@@ -208,6 +209,7 @@ static enum err add_site(const struct enrol_invitation *invitation, struct site_
 	if (e)
 		return e;
 	assert(site);
+	site->has_predecessor = has_predecessor;
 	memcpy(site->verifier, verifier, sizeof(site->verifier));
 	return fill_in(invitation, list, site, decided_s, problem);
 }

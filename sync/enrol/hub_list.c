@@ -22,9 +22,9 @@ static struct enrol_site *find_present(const struct site_list *list, const char 
 static void revoke_site(struct site_list *list, struct enrol_site *site, bool is_shared,
 			int64_t now_s)
 {
-	if (site->state == SITE_INVITED && !is_shared)
+	if (site->state == SITE_INVITED && !site->has_predecessor && !is_shared)
 		list_remove(list, site);
-	else /* a shared list may be restored with the token, or with a replaced key */
+	else /* A list may be restored with an earlier key, and a shared list with the token. */
 		list_mark_removed(site, now_s);
 }
 

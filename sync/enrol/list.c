@@ -11,6 +11,8 @@
 #include <stdlib.h>
 
 #define LIST_VERSION "1"
+/* This line is a comment, because releases up to 0.5.0 refuse unknown fields. */
+#define PREDECESSOR_LINE "# replaces an earlier entry"
 
 /* --- a list in memory ------------------------------------------------------------------------- */
 
@@ -189,6 +191,8 @@ enum err list_print(const struct site_list *list, struct buffer *text)
 		ok = buffer_append_format(text, "\nsite: %s\n", list->sites[i].name);
 		for (size_t j = 0; ok && j < LINES; j++)
 			ok = print_line(&list->sites[i], &lines[j], text);
+		if (ok && list->sites[i].state == SITE_INVITED && list->sites[i].has_predecessor)
+			ok = buffer_append(text, BYTES_LITERAL(PREDECESSOR_LINE "\n"));
 	}
 	return ok ? ERR_OK : fault(ERR_NOMEM, "a list of %zu sites", list->count);
 }
@@ -335,6 +339,8 @@ static enum err take_line(struct parsing *parsing, struct bytes line)
 {
 	struct bytes name, value;
 
+	if (parsing->site && slice_is(line, PREDECESSOR_LINE))
+		parsing->site->has_predecessor = true;
 	if (!line.size || line.data[0] == '#')
 		return ERR_OK;
 	if (!line_split(line, &name, &value))

@@ -3,6 +3,7 @@
  *
  * Lines "name: value"; `site:` begins the next site.  Empty lines and those with # count for
  * nothing.  A name that is not known is refused, so a typing error of who edits it is not lost.
+ * One comment has a meaning: it stores enrol_site.has_predecessor.
  *
  * Ownership: zeroed memory is an empty list; list_fini().  Threads: one at a time.
  * Errors: DAMAGED with the line and what is wrong; NOMEM. */
