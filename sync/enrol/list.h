@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* list.h - sites.txt: the sites of a hub as a text for people.  Internal to sync/enrol.
  *
- * Lines "name: value"; `site:` begins the next site.  Empty lines and those with # count for
- * nothing.  A name that is not known is refused, so a typing error of who edits it is not lost.
- * One comment has a meaning: it stores enrol_site.has_predecessor.
+ * Lines "name: value"; `site:` begins the next site.  Empty lines and comments (#) are ignored,
+ * except for the comment that stores enrol_site.has_predecessor.  An unknown name is refused, so
+ * that a typing error does not go unnoticed.
  *
  * Ownership: zeroed memory is an empty list; list_fini().  Threads: one at a time.
  * Errors: DAMAGED with the line and what is wrong; NOMEM. */
