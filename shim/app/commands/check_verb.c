@@ -8,6 +8,7 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
+#include "shim/pair/pair.h"
 #include "shim/pair/repair/offline.h"
 #include "shim/snapshot/check.h"
 #include "shim/snapshot/input_file.h"
@@ -140,6 +141,19 @@ static void print_outcome(const struct check_report *report, const struct rebuil
 			      : "The data was not changed.");
 }
 
+/* This advice comes before any that gives up data. */
+static void advise_pair(const char *data_dir)
+{
+	fflush(stdout);
+	if (pair_is_configured(data_dir))
+		plain_line(
+			stderr,
+			"kedge: the other member of the pair may have the missing data. Before you "
+			"give up any data, start this member and, if it still works, the other "
+			"one. "
+			"Then follow the advice of `kedge pair status`.");
+}
+
 int repair_run(const struct invocation *call)
 {
 	const char *data_dir = call->location.data_dir, *from = invocation_text(call, "--from");
@@ -165,13 +179,15 @@ int repair_run(const struct invocation *call)
 	out_number(&out, "corrected-bits", e ? 0 : outcome.corrected_pages);
 	out_number(&out, "lost-values", outcome.lost_values);
 	out_truth(&out, "lossless", !e && !outcome.losses);
+	if (e == ERR_DAMAGED && outcome.losses)
+		advise_pair(data_dir);
 	if (e)
 		verb_cannot(examination.problem, "repair %s", data_dir);
 	else if (call->format == OUTPUT_TEXT)
 		print_outcome(&examination.report, &outcome);
 	if (e || !outcome.lost_values)
 		return finish(call, &out, e);
-	fflush(stdout);
+	advise_pair(data_dir);
 	plain_line(
 		stderr,
 		"kedge: %s cannot be repaired, so requests that need such a key fail. A running "

@@ -14,7 +14,6 @@
 #include "shim/store/files/seen.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -358,19 +357,6 @@ static enum err finish_manual(void *context, const struct rebuild *rebuild, stru
 	return pair_state_write(&repair->state, problem);
 }
 
-/* A loss should be accepted only after the members have compared their databases. */
-static void advise_start(const struct member_record *member, char problem[PROBLEM_BYTES])
-{
-	enum repair_standing standing = member->history.repair.standing;
-	size_t size = strlen(problem);
-
-	if (standing == STANDING_UNKNOWN || standing == STANDING_PEER_LEADS)
-		snprintf(
-			problem + size, PROBLEM_BYTES - size,
-			". Before you do either, start both members of the pair, because the other "
-			"member may have the missing data");
-}
-
 enum err repair_rebuild(const struct rebuild_options *options, struct check_report *report,
 			struct rebuild_outcome *ret_outcome, char problem[PROBLEM_BYTES])
 {
@@ -397,8 +383,6 @@ enum err repair_rebuild(const struct rebuild_options *options, struct check_repo
 	own.finish = finish_manual;
 	own.context = &repair;
 	e = rebuild_database(&own, report, ret_outcome, problem);
-	if (e == ERR_DAMAGED && ret_outcome->losses & ~options->accepted)
-		advise_start(&repair.state.member, problem);
 	if (!e && ret_outcome->kept[0]) {
 		keep_rights(&repair);
 		history->repair = (struct repair_notes){.standing = history->repair.standing};

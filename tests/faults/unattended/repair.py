@@ -397,6 +397,17 @@ def no_copy_is_intact(site, place, how):
     follow_advice(site, ledger, "key-7", "--give-up" if place == "value" else "--accept-loss")
 
 
+def repair_points_to_the_peer(site, place):
+    a, b, ledger = create(site)
+    site.stop()
+    damage(b, PLACES[place])
+    done = b.command("repair")
+    require(f"the safe step comes first: {done.stderr}", done.returncode == 4 and re.search(
+        "start this member.*--accept-loss", done.stderr, re.S))
+    site.start()
+    loses_nothing(site, ledger)
+
+
 def key_is_given_up_while_the_peer_runs(site, role, peer):
     a, b, ledger = create(site)
     site.stop()
@@ -556,7 +567,8 @@ SCENARIOS = """member_repairs_itself:leader:witness site_repairs_itself single_s
     leader_is_corrupt:key:3 leader_is_corrupt:terms:0 no_copy_is_intact:key:crash only_copy_is_corrupt:repair
     lost_revisions_are_skipped clone_is_acknowledged advice_after_replacement:witness advice_after_replacement:none
     export_keeps_the_target rotation_ignores_the_clock first_pages_are_lost:3
-    site_loses_both_databases:unattended key_is_given_up_while_the_peer_runs:leader:stays""".split()
+    site_loses_both_databases:unattended key_is_given_up_while_the_peer_runs:leader:stays
+    repair_points_to_the_peer:key repair_points_to_the_peer:value""".split()
 LONG = """no_copy_is_intact:value:stop alone_with_a_lost_value member_repairs_itself:follower:witness
     member_repairs_itself:leader:none both_corrupt:value only_copy_is_corrupt:acknowledge peer_has_an_old_release
     running_leader_loses_its_wal hub_is_a_pair promoted_member_overwrites_a_lost_value first_pages_are_lost:0

@@ -411,20 +411,6 @@ static void test_only_the_best_copy_leads_after_a_loss(void **state)
 	}
 }
 
-static void test_a_refusal_points_to_a_peer_that_may_have_the_data(void **state)
-{
-	const struct rebuild_options no_loss = {.data_dir = "."};
-
-	(void)state;
-	for (int standing = STANDING_UNKNOWN; standing <= STANDING_PEER_CORRUPT; standing++) {
-		begin(DESTROYED);
-		notes->standing = (enum repair_standing)standing;
-		assert_int_equal(repair_manually(&no_loss), ERR_DAMAGED);
-		assert_int_equal(strstr(problem, "may have the missing data") != NULL,
-				 standing == STANDING_UNKNOWN || standing == STANDING_PEER_LEADS);
-	}
-}
-
 static void test_a_lost_value_changes_no_rights_and_a_dry_run_nothing(void **state)
 {
 	struct rebuild_options dry_run = any_loss;
@@ -548,7 +534,6 @@ int main(void)
 		failing_test(test_a_database_is_set_aside_only_after_that_is_recorded),
 		failing_test(test_a_database_in_use_is_not_set_aside),
 		failing_test(test_only_the_best_copy_leads_after_a_loss),
-		failing_test(test_a_refusal_points_to_a_peer_that_may_have_the_data),
 		failing_test(test_a_lost_value_changes_no_rights_and_a_dry_run_nothing),
 		failing_test(test_a_dry_run_does_not_choose_the_member_to_lead),
 		failing_test(test_a_refusal_by_the_caller_keeps_the_best_copy_unchanged),
