@@ -8,6 +8,7 @@
 #include "shim/pair/membership/unused_store.h"
 #include "shim/pair/pair_internal.h"
 #include "shim/pair/replication/snapshot_install.h"
+#include "shim/store/files/data_files.h"
 
 #include <openssl/rand.h>
 #include <stdio.h>
@@ -102,7 +103,7 @@ static int64_t stalled_ms(void *context)
 
 bool pair_is_configured(const char *data_dir)
 {
-	return pair_state_is_expected(data_dir);
+	return data_roles_of(data_dir).is_member;
 }
 
 static void decide(struct pair_core *core)

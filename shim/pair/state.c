@@ -184,11 +184,6 @@ static bool exists(const char *data_dir, const char *name)
 	return user_path_may_exist(path);
 }
 
-bool pair_state_is_expected(const char *data_dir)
-{
-	return exists(data_dir, "/state") || exists(data_dir, MARKER);
-}
-
 /* Older releases wrote no marker, but a member that has run has a file for its raft term. */
 static bool has_run_as_member(const char *data_dir)
 {

@@ -86,7 +86,6 @@ enum err pair_state_write(struct pair_state *state, char problem[PAIR_PROBLEM_BY
 /* Records that the member has run, so that a later loss of its state is noticed.  pair_state_open()
  * then returns DAMAGED instead of KEY_NOT_FOUND. */
 void pair_state_mark(const char *data_dir);
-bool pair_state_is_expected(const char *data_dir); /* the state or that record exists */
 void pair_state_close(struct pair_state *state);
 enum err pair_state_remove(const char *data_dir, char problem[PAIR_PROBLEM_BYTES]);
 

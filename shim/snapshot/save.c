@@ -13,6 +13,7 @@
 #include "shim/store/db/room.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/files/backup.h"
+#include "shim/store/files/data_files.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/set_aside.h"
 #include "shim/store/files/users_copy.h"
@@ -44,24 +45,15 @@ static enum err check_folder(const char *path, char *problem)
 /* The server's files may be empty or missing at this moment, so their content does not tell. */
 static bool is_server_file(const char *data_dir, const char *path)
 {
-	static const char *const names[] = {
-		STORE_DB_NAME,	      STORE_DB_NAME "-wal",
-		STORE_DB_NAME "-shm", STORE_DB_NAME "-journal",
-		STORE_LOCK_NAME,      SEEN_NAME,
-		PEER_URLS_NAME,	      USERS_COPY_NAME,
-		"last-backup",	      STORE_DB_NAME ".copy",
-	};
 	const char *slash = strrchr(path, '/');
+	const struct data_file *file = data_file_find(slash ? slash + 1 : path);
 	struct stat data, directory;
 	char room[PATH_MAX];
 
 	if (stat(data_dir, &data) || stat(user_path_directory(path, room), &directory) ||
 	    data.st_dev != directory.st_dev || data.st_ino != directory.st_ino)
 		return false;
-	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
-		if (!strcmp(slash ? slash + 1 : path, names[i]))
-			return true;
-	return false;
+	return file && !(file->flags & FILE_KEPT);
 }
 
 /* A kept database, and one that was restored but never served, have the format of a snapshot. */

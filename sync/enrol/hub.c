@@ -3,6 +3,7 @@
 #include "sync/enrol/hub_internal.h"
 
 #include "shim/base/loss_note.h"
+#include "shim/store/files/data_files.h"
 #include "sync/enrol/problem.h"
 #include "sync/enrol/text.h"
 
@@ -260,9 +261,7 @@ enum err hub_change_end(struct hub_change *change, enum err e, int64_t now_s,
 
 bool enrol_hub_exists(const char *data_dir)
 {
-	char folder[PATH_BYTES];
-
-	return file_exists(folder_of(data_dir, folder), LIST_FILE);
+	return data_roles_of(data_dir).is_hub;
 }
 
 static enum err load_all(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_PROBLEM_BYTES])

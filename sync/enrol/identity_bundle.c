@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/identity_bundle.h"
 
+#include "shim/store/files/data_files.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/identity.h"
 #include "sync/enrol/problem.h"
@@ -16,24 +17,11 @@
 
 /* --- the files of a bundle -------------------------------------------------------------------- */
 
-/* Do not add names: a member of an earlier release would refuse the whole bundle (markers.h). */
-static const char *const whole[] = {IDENTITY_FILE, HUB_SEEN_FILE, "paused",   "ca.pem",
-				    "ca.next.pem", "hub.pem",	  "sites.txt"};
-static const char *const begins[] = {"box.", "paused."}; /* followed by a site's name or a marker */
-
 static bool is_bundle_file(const char *name)
 {
-	size_t size = strlen(name);
+	char path[PATH_BYTES];
 
-	if (size > 4 && !strcmp(name + size - 4, ".new"))
-		return false;
-	for (size_t i = 0; i < sizeof(whole) / sizeof(*whole); i++)
-		if (!strcmp(name, whole[i]))
-			return true;
-	for (size_t i = 0; i < sizeof(begins) / sizeof(*begins); i++)
-		if (!strncmp(name, begins[i], strlen(begins[i])))
-			return true;
-	return false;
+	return data_file_is(path_join("sync", name, path), FILE_SHARED);
 }
 
 static int select_bundle_file(const struct dirent *entry)

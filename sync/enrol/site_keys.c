@@ -3,6 +3,7 @@
 
 #include "shim/base/log.h"
 #include "shim/base/slice.h"
+#include "shim/store/files/data_files.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/message.h"
 #include "sync/enrol/problem.h"
@@ -158,10 +159,10 @@ bool site_keys_has_old_peer(const char *data_dir)
 void site_keys_note_peer(const char *data_dir, bool is_old)
 {
 	char sync_dir[PATH_BYTES], problem[ENROL_PROBLEM_BYTES];
+	const struct data_roles roles = data_roles_of(data_dir);
 
 	folder_of(data_dir, sync_dir);
-	if (!(file_exists(sync_dir, IDENTITY_FILE) || enrol_hub_exists(data_dir)) ||
-	    is_old == site_keys_has_old_peer(data_dir))
+	if (!(roles.is_site || roles.is_hub) || is_old == site_keys_has_old_peer(data_dir))
 		return;
 	if (is_old ? file_replace(sync_dir, OLD_PEER_FILE, BYTES_LITERAL("\n"), problem)
 		   : file_remove(sync_dir, OLD_PEER_FILE, problem))

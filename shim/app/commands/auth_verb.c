@@ -7,7 +7,7 @@
 #include "shim/base/audit.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/pair/state.h"
+#include "shim/store/files/data_files.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -164,13 +164,12 @@ int auth_reset_run(const struct invocation *call)
 	};
 	char problem[STORE_PROBLEM_BYTES];
 	struct store *store;
-	struct stat pair;
 	enum err e;
 	int status;
 
 	if (!act_as_owner(data_dir))
 		return EXIT_FAILED;
-	if (!stat_in(data_dir, PAIR_DIRECTORY "/state", &pair)) {
+	if (data_roles_of(data_dir).is_member) {
 		fputs(pair_steps, stderr);
 		return EXIT_FAILED;
 	}

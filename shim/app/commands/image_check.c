@@ -7,8 +7,8 @@
 #include "shim/app/setup/machine_plan.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
-#include "shim/pair/state.h"
 #include "shim/snapshot/live.h"
+#include "shim/store/files/data_files.h"
 #include "shim/store/files/set_aside.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/hub.h"
@@ -75,10 +75,10 @@ enum err image_check_machine(const struct config *config, char problem[PROBLEM_B
 		return problem_say(problem, ERR_STORAGE,
 				   "cannot access %s: %s. Run the command as root",
 				   config->data_dir, strerror(errno));
-	if (file_exists(config->data_dir, PAIR_DIRECTORY "/state"))
+	if (data_roles_of(config->data_dir).is_member)
 		return problem_say(problem, ERR_MALFORMED,
 				   "this machine is a member of a pair" START_AGAIN);
-	if (enrol_hub_exists(config->data_dir))
+	if (data_roles_of(config->data_dir).is_hub)
 		return problem_say(
 			problem, ERR_MALFORMED,
 			"this machine is a hub. Run the command in the image of the sites");
@@ -96,7 +96,7 @@ enum err image_check_data(const char *data_dir, char problem[PROBLEM_BYTES])
 	struct live *live;
 	int64_t count;
 
-	if (file_exists(data_dir, "sync/site.pem"))
+	if (data_roles_of(data_dir).is_site)
 		return problem_say(problem, ERR_MALFORMED, "%s has the identity of a site" DISCARD,
 				   data_dir);
 	if (set_aside_usage(data_dir, NULL).count)

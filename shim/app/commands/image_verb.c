@@ -5,24 +5,16 @@
 #include "shim/app/cli/location.h"
 #include "shim/app/commands/image_check.h"
 #include "shim/app/machine/systemctl.h"
-#include "shim/app/runtime/control.h"
-#include "shim/app/runtime/crash_loop.h"
 #include "shim/base/exit.h"
-#include "shim/base/loss_note.h"
 #include "shim/base/plain.h"
 #include "shim/base/replace_file.h"
 #include "shim/net/cert_dir.h"
-#include "shim/pair/repair/files.h"
-#include "shim/pair/state.h"
-#include "shim/repair/repair_log.h"
+#include "shim/store/files/data_files.h"
 #include "shim/store/files/datadir.h"
-#include "shim/store/files/seen.h"
-#include "shim/store/files/users_copy.h"
 #include "sync/enrol/file.h"
 
 #include <dirent.h>
 #include <errno.h>
-#include <fnmatch.h>
 #include <ftw.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -70,16 +62,7 @@ static enum err delete_tree(struct image_task *task, const char *directory, cons
 /* The data directory may be a mount point, or contain the operator's files. */
 static int is_state(const struct dirent *entry)
 {
-	static const char *const patterns[] = {
-		(STORE_DB_NAME "*"), SEEN_NAME,		  LOSS_NOTE_NAME,  PEER_URLS_NAME,
-		USERS_COPY_NAME,     CONTROL_SOCKET_NAME, PAIR_DIRECTORY,  "sync",
-		"sync.left-*",	     "last-backup",	  REPAIR_LOG_NAME, REPAIR_STAND_IN,
-		(REPAIR_DONOR "*"),  CRASH_LOOP_NAME};
-
-	for (size_t i = 0; i < sizeof(patterns) / sizeof(*patterns); i++)
-		if (!fnmatch(patterns[i], entry->d_name, 0))
-			return true;
-	return false;
+	return data_file_find(entry->d_name) && !data_file_is(entry->d_name, FILE_TLS);
 }
 
 static enum err delete_data(struct image_task *task)

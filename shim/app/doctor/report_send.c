@@ -15,6 +15,7 @@
 #include "shim/base/version.h"
 #include "shim/output/machine_report.h"
 #include "shim/pair/state.h"
+#include "shim/store/files/data_files.h"
 #include "sync/enrol/address_book.h"
 #include "sync/enrol/box.h"
 
@@ -69,7 +70,7 @@ static int places_of(const char *data_dir)
 
 	if (box_is_out(data_dir, time(NULL), why))
 		return PLACE_UNKNOWN;
-	if (!pair_state_is_expected(data_dir))
+	if (!data_roles_of(data_dir).is_member)
 		return PLACE_FIRST | PLACE_SECOND;
 	if (pair_state_read(data_dir, &member) && !member.is_refused && !member.is_unknown)
 		places = member.index ? PLACE_SECOND : PLACE_FIRST;

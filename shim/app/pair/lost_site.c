@@ -5,20 +5,14 @@
 #include "shim/base/log.h"
 #include "shim/pair/membership/unused_store.h"
 #include "shim/pair/repair/files.h"
-#include "sync/enrol/identity.h"
-
-#include <limits.h>
-#include <stdio.h>
-#include <unistd.h>
+#include "shim/store/files/data_files.h"
 
 bool lost_site_is_empty(const struct program *program, const struct pair_status *status)
 {
 	const char *data_dir = program->config.data_dir;
-	char path[PATH_MAX];
 
-	snprintf(path, sizeof(path), "%s/sync/" IDENTITY_FILE, data_dir);
 	return program->sync && status->role == PAIR_WAITING && status->facts.stale &&
-	       !status->is_suspended && !access(path, F_OK) &&
+	       !status->is_suspended && data_roles_of(data_dir).is_site &&
 	       unused_store_is_empty_while_open(data_dir);
 }
 

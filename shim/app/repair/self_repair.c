@@ -8,14 +8,12 @@
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
 #include "shim/pair/repair/offline.h"
-#include "shim/pair/state.h"
 #include "shim/repair/rebuild.h"
 #include "shim/repair/repair_log.h"
 #include "shim/snapshot/check.h"
 #include "shim/store/db/read_error.h"
+#include "shim/store/files/data_files.h"
 #include "shim/store/load.h"
-
-#include <unistd.h>
 
 /* A value that the disk has zeroed looks like a placeholder, so those get one attempt too. */
 void self_repair_consider(void *context, char obstacle[PROBLEM_BYTES])
@@ -102,14 +100,6 @@ static int recover_pair(struct program *program)
 	return EXIT_FAULT;
 }
 
-static bool is_member(const char *data_dir)
-{
-	char path[PATH_MAX];
-
-	snprintf(path, sizeof(path), "%s/" PAIR_DIRECTORY "/state", data_dir);
-	return !access(path, F_OK);
-}
-
 static bool is_readable_again(const struct program *program)
 {
 	char problem[STORE_PROBLEM_BYTES];
@@ -122,7 +112,7 @@ int self_repair_run(struct program *program, int status)
 {
 	if (status == EXIT_OK && atomic_load(&program->recovers))
 		status = recover_pair(program);
-	else if (is_member(program->config.data_dir))
+	else if (data_roles_of(program->config.data_dir).is_member)
 		status = paired_repair(program, status);
 	else if ((status == EXIT_DAMAGED && !program->has_bad_sync_file) ||
 		 atomic_load(&program->repairs))

@@ -6,15 +6,14 @@
 #include "shim/auth/users.h"
 #include "shim/base/loss_note.h"
 #include "shim/base/small_file.h"
-#include "shim/pair/state.h"
 #include "shim/snapshot/local_snapshots.h"
 #include "shim/store/client_wait.h"
+#include "shim/store/files/data_files.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/seen.h"
 #include "shim/store/files/users_copy.h"
 #include "shim/store/wait_mark.h"
 #include "sync/engine/recovery/recovery.h"
-#include "sync/enrol/identity.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -28,9 +27,7 @@
 /* What the files of a data directory show.  Nothing may be decided from it after an error. */
 struct server_files {
 	const char *data_dir;
-	bool is_site, is_hub, is_member;
-	const char *unreadable; /* the name of a file that could not be examined, or NULL */
-	int error;
+	struct data_roles roles; /* its error also covers the other files that were examined */
 };
 
 struct sync_loss {
@@ -56,43 +53,34 @@ static int64_t file_bytes(struct server_files *server, const char *name)
 	if (!stat(path, &status))
 		return S_ISREG(status.st_mode) ? status.st_size : INT64_MAX;
 	if (errno != ENOENT && errno != ENOTDIR) {
-		server->unreadable = name;
-		server->error = errno;
+		server->roles.unreadable = name;
+		server->roles.error = errno;
 	}
 	return -1;
 }
 
-static void find_role(struct server_files *server)
-{
-	server->is_site = file_bytes(server, "sync/" IDENTITY_FILE) >= 0;
-	server->is_hub = file_bytes(server, "sync/sites.txt") >= 0;
-	server->is_member = file_bytes(server, PAIR_DIRECTORY "/state") >= 0 ||
-			    file_bytes(server, PAIR_DIRECTORY "/member") >= 0;
-}
-
 static enum err check_examined(const struct server_files *server, char *problem)
 {
-	if (!server->unreadable)
+	if (!server->roles.unreadable)
 		return ERR_OK;
 	return problem_say(
 		problem, ERR_STORAGE,
 		"cannot access %.300s/%s: %s. Check its owner and permissions, and the disk",
-		server->data_dir, server->unreadable, strerror(server->error));
+		server->data_dir, server->roles.unreadable, strerror(server->roles.error));
 }
 
 bool sync_recovery_is_single_site(const char *data_dir)
 {
-	struct server_files server = {.data_dir = data_dir};
+	const struct data_roles roles = data_roles_of(data_dir);
 
-	find_role(&server);
-	return server.is_site && !server.is_member;
+	return roles.is_site && !roles.is_member;
 }
 
 /* A pair loses rows without an operator's consent only if it has no data left (lost_site.h). */
 static bool waits_for_hub(const struct sync_loss *loss)
 {
-	return loss->server.is_site &&
-	       (!loss->server.is_member || (loss->losses & LOSS_ROWS && !loss->is_accepted));
+	return loss->server.roles.is_site &&
+	       (!loss->server.roles.is_member || (loss->losses & LOSS_ROWS && !loss->is_accepted));
 }
 
 static bool may_lack(const struct sync_loss *loss, const char *prefix, const char *name)
@@ -249,7 +237,7 @@ static enum err write_recovery(struct sync_loss *loss, struct stored_space *spac
 	if (e || !space->recovery.revision)
 		return e;
 	space->recovery.blocks_clients &= !loss->is_accepted;
-	space->recovery.may_lack_owners &= loss->server.is_site;
+	space->recovery.may_lack_owners &= loss->server.roles.is_site;
 	e = recovery_record_encode(&space->recovery, &value)
 		    ? sync_spaces_set(&loss->spaces, space->prefix, record_named(RECOVERY_RECORD),
 				      buffer_bytes(&value))
@@ -278,7 +266,7 @@ static enum err write_wait(struct sync_loss *loss)
 		return ERR_OK;
 	e = sync_spaces_set(&loss->spaces, "", (struct record_name){.key = WAIT_MARK_RECORD},
 			    mark.causes ? wait_mark_encode(mark, room) : bytes_of(NULL, 0));
-	return e ? e : wait_mark_set_version(loss->spaces.conn, loss->server.is_member);
+	return e ? e : wait_mark_set_version(loss->spaces.conn, loss->server.roles.is_member);
 }
 
 /* A site that has lost all its records still has to wait. */
@@ -297,7 +285,7 @@ static enum err record_loss(struct sync_loss *loss)
 	bool affects_all = loss->losses & LOSSES_OF_ANY_KEY;
 	enum err e;
 
-	spaces->is_hub = loss->server.is_hub;
+	spaces->is_hub = loss->server.roles.is_hub;
 	e = sync_spaces_load(spaces);
 	if (!e && loss->losses & (LOSSES_OF_RECORDS | LOSS_TAIL))
 		e = restore_users(loss);
@@ -352,7 +340,7 @@ static enum err finish(void *context, const struct rebuild *rebuild, struct conn
 	if (!e)
 		e = record_loss(&loss);
 	if (!e && !request->options->is_dry_run && loss.losses & (LOSS_ROWS | LOSS_GIVEN_UP) &&
-	    loss.server.is_site) {
+	    loss.server.roles.is_site) {
 		loss_note_add(
 			loss.spaces.data_dir,
 			"the hub cannot restore keys that do not replicate, such as the "
@@ -373,14 +361,14 @@ void sync_recovery_prepare(struct rebuild_options *options)
 
 	request = (struct recovery_request){
 		options, options->accepted & LOSS_ROWS, {.data_dir = options->data_dir}};
-	find_role(server);
+	server->roles = data_roles_of(server->data_dir);
 	options->finish = finish;
 	options->context = &request;
 	/* A lost file needs a repair even if its WAL has every page. */
 	options->is_confirmed |= file_bytes(server, STORE_DB_NAME) < DB_PAGE_BYTES;
-	if (server->is_member)
+	if (server->roles.is_member)
 		return;
-	if (server->is_site || server->is_hub)
+	if (server->roles.is_site || server->roles.is_hub)
 		options->accepted |= LOSSES_OF_ANY_KEY;
 	else if (options->is_automatic)
 		options->accepted |= LOSS_RECORDS;
@@ -402,7 +390,7 @@ static bool has_better_start(const struct server_files *server)
 {
 	char path[PATH_MAX];
 
-	return !server->is_hub && local_snapshots(server->data_dir, &path, 1);
+	return !server->roles.is_hub && local_snapshots(server->data_dir, &path, 1);
 }
 
 static bool must_not_be_empty(struct server_files *server)
@@ -414,10 +402,11 @@ static bool must_not_be_empty(struct server_files *server)
 		has_copy && (!users_copy_read(server->data_dir, &users) || users.size);
 
 	buffer_fini(&users);
-	find_role(server);
-	if (server->is_member)
+	if (!server->roles.unreadable)
+		server->roles = data_roles_of(server->data_dir);
+	if (server->roles.is_member)
 		return false;
-	if (server->is_site)
+	if (server->roles.is_site)
 		return has_served || has_copy;
 	return has_served && (may_have_users || has_better_start(server));
 }
@@ -427,7 +416,7 @@ static enum err mark_lost(struct server_files *server, char *problem)
 {
 	char path[PATH_MAX];
 
-	if (!is_empty(server) || server->unreadable)
+	if (!is_empty(server) || server->roles.unreadable)
 		return check_examined(server, problem);
 	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, server->data_dir);
 	if (!small_file_replace(path, BYTES_LITERAL("This file was missing or empty.\n"), 0600))
@@ -445,7 +434,7 @@ enum err sync_recovery_check_lost(const char *data_dir, char problem[PROBLEM_BYT
 	int lock_fd = -1;
 	enum err e;
 
-	if (!is_lost && !server.unreadable)
+	if (!is_lost && !server.roles.unreadable)
 		return ERR_OK;
 	e = datadir_lock(data_dir, &lock_fd, problem);
 	if (!e)

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-#define CHECKED_FILES 21
+#define CHECKED_FILES 24 /* at most: the watched files of data_files.h, and those of --cert-dir */
 
 enum checked_directory { IN_DATA_DIR, IN_CERT_DIR, IN_AUTO_TLS_DIR, CHECKED_DIRECTORIES };
 
@@ -38,6 +38,7 @@ struct file_check {
 		dev_t device;
 		ino_t inode;
 	} files[CHECKED_FILES];
+	size_t next; /* the entry for the next file of the current run */
 };
 
 struct file_faults file_check_run(struct file_check *check);

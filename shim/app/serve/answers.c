@@ -18,6 +18,7 @@
 #include "shim/base/limits.h"
 #include "shim/base/version.h"
 #include "shim/output/out.h"
+#include "shim/store/files/data_files.h"
 #include "shim/store/obstacle.h"
 #include "sync/enrol/join.h"
 #include "sync/inspect/advice.h"
@@ -64,11 +65,10 @@ static void put_store(struct program *program, struct out *out)
 static void say_off(const struct program *program, char text[OFF_BYTES])
 {
 	const char *folder = program->config.data_dir;
-	char problem[ENROL_PROBLEM_BYTES], list[PATH_MAX];
+	char problem[ENROL_PROBLEM_BYTES];
 	struct enrol_identity identity;
 	struct enrol_self *self = NULL;
 
-	snprintf(list, sizeof(list), "%s/sync/sites.txt", folder);
 	if (program->stand_in[0]) {
 		snprintf(text, OFF_BYTES, "off until this member's database is repaired");
 	} else if (!enrol_self_open(folder, &self, problem) && self) {
@@ -77,7 +77,7 @@ static void say_off(const struct program *program, char text[OFF_BYTES])
 			 "off until kedge is restarted: this server has joined a hub as the site %s"
 			 " since it started (systemctl restart kedge)",
 			 identity.name);
-	} else if (!access(list, F_OK)) {
+	} else if (data_roles_of(folder).is_hub) {
 		snprintf(
 			text, OFF_BYTES,
 			"off: the data directory has a list of sites, but kedge was started without"

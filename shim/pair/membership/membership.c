@@ -6,6 +6,7 @@
 #include "shim/pair/pair.h"
 #include "shim/pair/transport/addresses.h"
 #include "shim/pair/witness/witness_token.h"
+#include "shim/store/files/data_files.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/set_aside.h"
 
@@ -158,7 +159,7 @@ static enum err choose_witness(struct member_record *member, const struct pair_p
 		return refuse(problem, PAIR_TOKEN_NEEDS_WITNESS);
 	if (is_none)
 		return ERR_OK;
-	if (!has(plan->data_dir, "sync/site.pem"))
+	if (!data_roles_of(plan->data_dir).is_site)
 		return refuse(problem,
 			      "cannot use the hub as the witness: this data directory has not"
 			      " joined a hub. Run `kedge join -` first");
@@ -248,7 +249,7 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
 			      " or pass --overwrite, which keeps the present database as"
 			      " kedge.db.left-N");
 	if (!plan->overwrites &&
-	    (has(plan->data_dir, "sync/site.pem") || has(plan->data_dir, "sync/sites.txt")))
+	    (data_roles_of(plan->data_dir).is_site || data_roles_of(plan->data_dir).is_hub))
 		return refuse(problem,
 			      "cannot join the pair: the data directory belongs to a site or hub,"
 			      " and would take the other member's identity. Choose another"
@@ -319,7 +320,7 @@ static enum err lock_and_remove_member(const char *data_dir, bool is_dry_run, ch
 	enum err e;
 
 	ret_kept[0] = 0;
-	if (!pair_state_is_expected(data_dir))
+	if (!data_roles_of(data_dir).is_member)
 		return refuse(problem, NOT_A_MEMBER);
 	if (datadir_lock(data_dir, &lock, why))
 		return refuse(problem, "cannot leave the pair: a server is using the data "

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/files/new_data.h"
 
-#include "shim/base/loss_note.h"
+#include "shim/store/files/data_files.h"
 #include "shim/store/files/datadir.h"
-#include "shim/store/files/set_aside.h"
-#include "shim/store/files/users_copy.h"
 #include "shim/store/internal.h"
 
 #include <dirent.h>
@@ -22,36 +20,15 @@
 
 /* --- the folder ------------------------------------------------------------------------------- */
 
-/* The new store uses none of these.  A member of a pair keeps its identity in "pair" and
- * "sync", so that a snapshot can be restored for the whole pair. */
-static bool may_remain(const char *name, bool is_member)
+/* A member of a pair keeps its identity, so that a snapshot can be restored for the whole pair. */
+static bool may_remain(const char *data_dir, const char *name)
 {
-	static const char *const names[] = {
-		".",
-		"..",
-		"lost+found",
-		STORE_LOCK_NAME,
-		SEEN_NAME,
-		PEER_URLS_NAME,
-		USERS_COPY_NAME,
-		"last-backup",
-		"kedge.sock",
-		"pair",
-		LOSS_NOTE_NAME,
-		"kedge.sock.pods",
-		"kedge.stand-in",
-		"kedge.donor",
-		"kedge.donor-wal",
-		"kedge.repairs",
-		"kedge.crashes",
-	};
+	const struct data_file *file = data_file_find(name);
 
-	if ((is_member && !strcmp(name, "sync")) || set_aside_is_name(name))
-		return true;
-	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
-		if (!strcmp(name, names[i]))
-			return true;
-	return false;
+	if (!file)
+		return !strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, "lost+found");
+	return !(file->flags & FILE_IN_USE) ||
+	       (!strcmp(name, "sync") && data_roles_of(data_dir).is_member);
 }
 
 static enum err folder_check_empty(struct new_data *data, char *problem)
@@ -68,7 +45,7 @@ static enum err folder_check_empty(struct new_data *data, char *problem)
 	while (!e && (errno = 0, entry = readdir(folder))) {
 		if (!strcmp(entry->d_name, PART_NAME))
 			data->found_part = true;
-		else if (!may_remain(entry->d_name, !faccessat(dirfd(folder), "pair", F_OK, 0)))
+		else if (!may_remain(data->data_dir, entry->d_name))
 			e = problem_say(problem, ERR_STORAGE,
 					"cannot use %s: the directory is not empty (it contains "
 					"%s), so nothing was written. Specify a directory that "

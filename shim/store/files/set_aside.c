@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/files/set_aside.h"
 
+#include "shim/store/files/data_files.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/store.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -21,25 +23,26 @@
 
 struct aside_name {
 	struct bytes kind;
-	int number;
+	int number;	   /* 0: the name has none */
 	bool is_companion; /* the WAL of a database, or its index */
 };
 
 static bool parse_name(const char *name, struct aside_name *ret_name)
 {
-	const char *kind = name + strlen(PREFIX), *digits, *rest;
+	const char *kind, *end, *rest;
 
-	if (strncmp(name, PREFIX, strlen(PREFIX)) != 0)
+	if (!data_file_is(name, FILE_KEPT))
 		return false;
-	digits = kind + strspn(kind, "abcdefghijklmnopqrstuvwxyz");
-	if (*digits++ != '-')
-		return false;
-	rest = digits + strspn(digits, "0123456789");
-	if (rest == digits || rest - digits > DIGITS_MAX ||
+	kind = name + strlen(PREFIX);
+	rest = end = kind + strspn(kind, "abcdefghijklmnopqrstuvwxyz");
+	if (end[0] == '-' && isdigit((unsigned char)end[1]))
+		rest += 1 + strspn(end + 1, "0123456789");
+	if (rest - end > 1 + DIGITS_MAX ||
 	    (*rest && strcmp(rest, "-wal") != 0 && strcmp(rest, "-shm") != 0))
 		return false;
-	*ret_name = (struct aside_name){bytes_of(kind, (size_t)(digits - 1 - kind)),
-					(int)strtol(digits, NULL, 10), *rest != 0};
+	*ret_name =
+		(struct aside_name){bytes_of(kind, (size_t)(end - kind)),
+				    rest == end ? 0 : (int)strtol(end + 1, NULL, 10), *rest != 0};
 	return true;
 }
 
