@@ -31,7 +31,7 @@ struct rebuild {
 	char *findings; /* collected for the kept directory if the caller does not print them */
 	size_t findings_size;
 	char *problem;
-	bool was_missing; /* db_path is a stub that this repair has created */
+	bool has_stub; /* db_path was missing, and the stub in its place must be removed */
 };
 
 /* The worst comes first. */
@@ -239,6 +239,8 @@ static enum err replace(struct rebuild *rebuild)
 
 	if (plan->report->out)
 		fflush(plan->report->out);
+	/* Without the stub, the next start would remove the WAL, which gets a second link now. */
+	rebuild->has_stub = false;
 	e = install_keep(data_dir, keeping_of(plan),
 			 bytes_of(rebuild->findings, rebuild->findings_size), plan->outcome->kept,
 			 rebuild->problem);
@@ -291,6 +293,19 @@ static bool is_lost(const struct rebuild *rebuild)
 	       has_served(rebuild->plan.options->data_dir);
 }
 
+/* Pages that another SQLite program wrote have no checksums, so they would look destroyed. */
+static enum err adopt_foreign_pages(struct rebuild *rebuild)
+{
+	if (wal_check(rebuild->db_path, rebuild->problem) || !adopt_would(rebuild->db_path))
+		return ERR_OK;
+	if (!rebuild->plan.options->is_dry_run)
+		return adopt(rebuild->db_path, rebuild->problem);
+	return problem_say(rebuild->problem, ERR_STORAGE,
+			   "another program has written to the database, so a dry run cannot rely "
+			   "on its page checksums. Nothing was changed. To restore the checksums, "
+			   "start the server, or leave out --dry-run");
+}
+
 static enum err run(struct rebuild *rebuild)
 {
 	struct row_plan *plan = &rebuild->plan;
@@ -308,17 +323,16 @@ static enum err run(struct rebuild *rebuild)
 		if (e || options->is_automatic)
 			return e;
 	}
-	rebuild->was_missing = is_lost(rebuild);
+	rebuild->has_stub = is_lost(rebuild);
 	/* The file is not empty, because SQLite would then delete the WAL. */
-	if (rebuild->was_missing &&
+	if (rebuild->has_stub &&
 	    !small_file_replace(rebuild->db_path, BYTES_LITERAL("This file was missing.\n"), 0600))
 		return problem_say(rebuild->problem, ERR_STORAGE, "cannot create %s",
 				   rebuild->db_path);
 	e = wait_for_readers(rebuild);
 	/* A server has tried to adopt another program's pages at its start. */
-	if (!e && !options->is_automatic && !rebuild->was_missing &&
-	    !wal_check(rebuild->db_path, rebuild->problem))
-		e = adopt(rebuild->db_path, rebuild->problem);
+	if (!e && !options->is_automatic && !rebuild->has_stub)
+		e = adopt_foreign_pages(rebuild);
 	if (e)
 		return e;
 	rebuild->problem[0] = 0;
@@ -361,7 +375,7 @@ enum err rebuild_database(const struct rebuild_options *options, struct check_re
 		problem_say(problem, e, "%s", e == ERR_NO_SPACE ? "the disk is full" : err_text(e));
 	row_plan_fini(&rebuild.plan);
 	remains_close(rebuild.plan.own);
-	if (rebuild.was_missing && options->is_dry_run)
+	if (rebuild.has_stub)
 		unlink(rebuild.db_path);
 	datadir_unlock(lock_fd);
 	if (!given_out && report->out)

@@ -274,6 +274,64 @@ static void test_only_three_databases_with_losses_are_kept(void **state)
 	find(inside(site, "kedge.db.corrupt-3/" INSTALL_REPORT_NAME), "key-22");
 }
 
+static void test_a_refusal_leaves_a_missing_database_missing(void **state)
+{
+	struct site *site = *state;
+
+	fill(site);
+	rig_down(&site->rig);
+	assert_int_equal(unlink(site->db), 0);
+	site->options.is_automatic = false;
+	assert_int_equal(site_rebuild(site), ERR_DAMAGED);
+	assert_int_equal(access(site->db, F_OK), -1);
+	site->options.accepted = ~0u;
+	assert_int_equal(site_rebuild(site), ERR_OK);
+	assert_int_equal(access(site->db, F_OK), 0);
+}
+
+static void test_a_dry_run_does_not_adopt_the_pages_of_another_program(void **state)
+{
+	struct site *site = *state;
+	struct stat before, after;
+	sqlite3 *db;
+
+	fill(site);
+	rig_down(&site->rig);
+	assert_int_equal(sqlite3_open(site->db, &db), SQLITE_OK);
+	assert_int_equal(sqlite3_exec(db, "VACUUM; ANALYZE", NULL, NULL, NULL), SQLITE_OK);
+	sqlite3_close(db);
+	assert_int_equal(stat(site->db, &before), 0);
+	site->options.is_automatic = false;
+	site->options.is_dry_run = true;
+	assert_int_equal(site_rebuild(site), ERR_STORAGE);
+	assert_int_equal(stat(site->db, &after), 0);
+	assert_memory_equal(&before.st_mtim, &after.st_mtim, sizeof(after.st_mtim));
+	assert_int_equal(access(inside(site, STORE_DB_NAME "-wal"), F_OK), -1);
+	site->options.is_dry_run = false;
+	assert_exact(site);
+}
+
+static void test_a_refusal_does_not_checkpoint_the_wal(void **state)
+{
+	struct site *site = *state;
+	char wal[PATH_BYTES + 8];
+	size_t wal_bytes;
+
+	fill(site);
+	rig_down(&site->rig);
+	site_up(site);
+	site_write(site, 0, 300);
+	rig_copy_file(site->rig.dir, site->copy_dir, STORE_DB_NAME);
+	rig_copy_file(site->rig.dir, site->copy_dir, STORE_DB_NAME "-wal");
+	destroy_page(site->copy, "value-22-");
+	snprintf(wal, sizeof(wal), "%s-wal", site->copy);
+	wal_bytes = file_contents(wal).size;
+	site->options = (struct rebuild_options){.data_dir = site->copy_dir};
+	assert_int_equal(site_rebuild(site), ERR_DAMAGED);
+	assert_true(wal_bytes > 0);
+	assert_int_equal(file_contents(wal).size, wal_bytes);
+}
+
 static void test_an_interrupted_replacement_is_refused_and_then_completed(void **state)
 {
 	struct site *site = *state;
@@ -819,6 +877,9 @@ int main(void)
 		TEST(test_the_header_and_the_root_hold_no_data),
 		TEST(test_repairs_are_limited_and_keep_one_damaged_file),
 		TEST(test_only_three_databases_with_losses_are_kept),
+		TEST(test_a_refusal_leaves_a_missing_database_missing),
+		TEST(test_a_dry_run_does_not_adopt_the_pages_of_another_program),
+		TEST(test_a_refusal_does_not_checkpoint_the_wal),
 		TEST(test_an_interrupted_replacement_is_refused_and_then_completed),
 		TEST(test_keys_of_destroyed_leases_still_expire),
 		TEST(test_a_donor_with_other_values_under_the_same_headers_closes_no_gap),
