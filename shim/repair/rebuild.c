@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/repair/rebuild.h"
 
+#include "shim/base/disk_space.h"
 #include "shim/base/loss_note.h"
 #include "shim/base/small_file.h"
 #include "shim/repair/install.h"
@@ -18,7 +19,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define SQLITE_MAGIC "SQLite format 3"
@@ -59,15 +59,12 @@ bool rebuild_may_lack(const struct rebuild *rebuild, struct bytes prefix)
 
 static enum err check_space(const char *data_dir, int64_t used_bytes, char *problem)
 {
-	int64_t lacking = used_bytes + SPARE_BYTES - install_spare_bytes(data_dir);
-	struct statvfs disk;
+	struct disk_space disk = disk_space_of(data_dir);
+	int64_t lacking = used_bytes + SPARE_BYTES - install_spare_bytes(data_dir) - disk.free_bytes;
 
-	if (statvfs(data_dir, &disk) || !disk.f_blocks)
-		return ERR_OK;
-	if (disk.f_flag & ST_RDONLY)
+	if (disk.is_read_only)
 		return problem_say(problem, ERR_READ_ONLY,
 				   "the file system is read-only. Check `dmesg` for the cause");
-	lacking -= (int64_t)(disk.f_bavail * disk.f_frsize);
 	if (lacking <= 0)
 		return ERR_OK;
 	return problem_say(problem, ERR_NO_SPACE,

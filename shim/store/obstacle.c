@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/obstacle.h"
 
+#include "shim/base/disk_space.h"
 #include "shim/base/log.h"
 #include "shim/store/client_wait.h"
 #include "shim/store/db/rival.h"
@@ -10,7 +11,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define SPACE_CHECK_NS NS_PER_SECOND
@@ -56,10 +56,9 @@ static void say_held(const struct store *store, struct store_obstacle *obstacle)
 
 static long long free_mib(const struct store *store)
 {
-	struct statvfs disk;
+	struct disk_space disk = disk_space_of(store->data_dir);
 
-	return statvfs(store->data_dir, &disk) ? 0
-					       : (long long)(disk.f_bavail * disk.f_frsize / MIB);
+	return disk.size_bytes ? (long long)(disk.free_bytes / MIB) : 0;
 }
 
 static bool has_reached_quota(const struct store *store)

@@ -4,12 +4,12 @@
 #include "shim/app/machine/upgrade_source.h"
 #include "shim/app/upgrade/host.h"
 #include "shim/base/buffer.h"
+#include "shim/base/disk_space.h"
 #include "shim/base/limits.h"
 
 #include <fcntl.h>
 #include <limits.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define DPKG_DIR "/var/lib/dpkg"
@@ -244,10 +244,9 @@ static bool check_dependencies(const struct listed_package *package, char why[UP
 
 static bool check_space(const char *path, int64_t bytes, char why[UPGRADE_TEXT_BYTES])
 {
-	struct statvfs disk;
+	struct disk_space disk = disk_space_of(path);
 
-	if (!statvfs(path, &disk) && !(disk.f_flag & ST_RDONLY) &&
-	    (int64_t)(disk.f_bavail * disk.f_frsize) >= bytes)
+	if (disk.size_bytes && !disk.is_read_only && disk.free_bytes >= bytes)
 		return true;
 	snprintf(why, UPGRADE_TEXT_BYTES,
 		 "The upgrade needs %lld MiB of writable disk space in %s.",

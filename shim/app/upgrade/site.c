@@ -12,6 +12,7 @@
 #include "shim/app/upkeep/upkeep.h"
 #include "shim/base/base64.h"
 #include "shim/base/clock.h"
+#include "shim/base/disk_space.h"
 #include "shim/base/limits.h"
 #include "shim/base/small_file.h"
 #include "shim/pair/state.h"
@@ -19,7 +20,6 @@
 #include "sync/object/object_json.h"
 
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define NAMESPACE "/api/v1/namespaces/" UPGRADE_NAMESPACE
@@ -77,10 +77,9 @@ static bool try_write(const struct upgrade_view *view)
 
 static bool is_full(const char *directory)
 {
-	struct statvfs disk;
+	struct disk_space disk = disk_space_of(directory);
 
-	return !statvfs(directory, &disk) && disk.f_blocks &&
-	       (disk.f_bavail * disk.f_frsize < START_BYTES || (disk.f_files && !disk.f_favail));
+	return disk.free_bytes < (int64_t)START_BYTES || disk.lacks_inodes;
 }
 
 static void read_server(struct upgrade_view *view, struct upgrade_facts *facts)

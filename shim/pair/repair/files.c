@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/repair/files.h"
 
+#include "shim/base/disk_space.h"
 #include "shim/base/log.h"
 #include "shim/repair/repair_log.h"
 #include "shim/store/files/backup.h"
@@ -14,7 +15,6 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define OUTGOING REPAIR_DONOR "-out"
@@ -35,18 +35,14 @@ static const char *path_of(char path[PATH_MAX], const char *directory, const cha
 
 bool repair_files_have_room(const char *data_dir, int64_t more_bytes)
 {
+	struct disk_space disk = disk_space_of(data_dir);
 	int64_t needed = more_bytes;
 	char path[PATH_MAX];
-	struct statvfs disk;
 	struct stat file;
 
 	if (!stat(path_of(path, data_dir, STORE_DB_NAME, ""), &file))
 		needed += file.st_size;
-	if (statvfs(data_dir, &disk) || !disk.f_blocks)
-		return true;
-	needed += MIN((int64_t)DISK_RESERVE_BYTES,
-		      (int64_t)(disk.f_blocks * disk.f_frsize) / DISK_RESERVE_SHARE);
-	return (int64_t)(disk.f_bavail * disk.f_frsize) > needed;
+	return disk.free_bytes - disk.reserve_bytes > needed;
 }
 
 int repair_files_count(const char *data_dir)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/replication/catchup_retry.h"
 
+#include "shim/base/disk_space.h"
 #include "shim/base/limits.h"
 #include "shim/base/log.h"
 #include "shim/base/retry_delay.h"
@@ -10,7 +11,6 @@
 
 #include <limits.h>
 #include <stdio.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define CHECK_MS 500
@@ -19,10 +19,7 @@
 
 static bool has_space(const struct replication *stream, int64_t bytes)
 {
-	struct statvfs disk;
-
-	return statvfs(stream->config.data_dir, &disk) || !disk.f_blocks ||
-	       (int64_t)(disk.f_bavail * disk.f_frsize) >= bytes;
+	return disk_space_of(stream->config.data_dir).free_bytes >= bytes;
 }
 
 static void set_state(struct replication *stream, bool is_copying, struct catchup_delay delay)
