@@ -1,15 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/repair/install.h"
 
+#include "shim/base/disk_space.h"
+#include "shim/base/log.h"
 #include "shim/base/small_file.h"
 #include "shim/base/user_path.h"
+#include "shim/snapshot/check.h"
 #include "shim/store/db/wal.h"
 #include "shim/store/files/backup.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/set_aside.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -105,6 +111,66 @@ void install_remove_spare(const char *data_dir)
 	for (const char *const *name = spare_files; *name; name++)
 		unlink(JOINED(data_dir, *name));
 	rmdir(JOINED(data_dir, "/" LATEST));
+}
+
+bool install_free_reserve(const char *data_dir)
+{
+	struct disk_space disk = disk_space_of(data_dir);
+	struct check_report report = {0};
+	char problem[PROBLEM_BYTES];
+	enum err e;
+
+	if (disk.free_bytes >= disk.operating_bytes)
+		return false;
+	e = store_check(data_dir, &report, problem);
+	/* A placeholder is an earlier loss, whose value the kept database lacks too. */
+	if (e && (e != ERR_DAMAGED || !report.findings || report.findings > report.placeholders))
+		return false;
+	install_remove_spare(data_dir);
+	log_info("deleted " LATEST ", because the repaired database is intact and the disk is "
+		 "almost full");
+	return true;
+}
+
+static int is_lossy(const struct dirent *entry)
+{
+	int end = 0;
+
+	return sscanf(entry->d_name, STORE_DB_NAME "." INSTALL_LOSSY_KIND "-%*[0-9]%n", &end) ==
+		       0 &&
+	       end && !entry->d_name[end];
+}
+
+/* Files that an operator has added stay, and so does a database behind a symbolic link. */
+static void remove_lossy(const char *directory)
+{
+	int fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	if (!unlinkat(fd, STORE_DB_NAME, 0))
+		log_warn("deleted the oldest of the corrupt databases that repairs have kept. "
+			 "Replace the disk",
+			 LOG_STRING("directory", directory));
+	unlinkat(fd, STORE_DB_NAME "-wal", 0);
+	unlinkat(fd, STORE_DB_NAME "-shm", 0);
+	unlinkat(fd, STORE_LOCK_NAME, 0);
+	unlinkat(fd, INSTALL_REPORT_NAME, 0);
+	close(fd);
+	rmdir(directory);
+}
+
+void install_remove_oldest(const char *data_dir)
+{
+	struct dirent **entries = NULL;
+	int count = scandir(data_dir, &entries, is_lossy, versionsort);
+
+	for (int i = 0; i < count; i++) {
+		if (i < count - INSTALL_LOSSY_MAX)
+			remove_lossy(JOINED(JOINED(data_dir, "/"), entries[i]->d_name));
+		free(entries[i]);
+	}
+	free(entries);
 }
 
 /* --- replacing -------------------------------------------------------------------------------- */

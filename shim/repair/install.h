@@ -36,5 +36,10 @@ bool install_was_interrupted(const char *data_dir);
 /* The files of KEEP_LATEST and of an unfinished repair, which the next repair removes. */
 int64_t install_spare_bytes(const char *data_dir);
 void install_remove_spare(const char *data_dir);
+/* Removes those files if clients need their space, and the repaired database passes a full check.
+ * Returns whether it has removed them. */
+bool install_free_reserve(const char *data_dir);
+/* Deletes the databases of KEEP_LOSSY except the newest INSTALL_LOSSY_MAX, and logs that. */
+void install_remove_oldest(const char *data_dir);
 
 #endif

@@ -13,7 +13,6 @@
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/new_data.h"
 #include "shim/store/files/seen.h"
-#include "shim/store/files/set_aside.h"
 #include "shim/store/wait_mark.h"
 
 #include <errno.h>
@@ -60,7 +59,8 @@ bool rebuild_may_lack(const struct rebuild *rebuild, struct bytes prefix)
 static enum err check_space(const char *data_dir, int64_t used_bytes, char *problem)
 {
 	struct disk_space disk = disk_space_of(data_dir);
-	int64_t lacking = used_bytes + SPARE_BYTES - install_spare_bytes(data_dir) - disk.free_bytes;
+	int64_t lacking =
+		used_bytes + SPARE_BYTES - install_spare_bytes(data_dir) - disk.free_bytes;
 
 	if (disk.is_read_only)
 		return problem_say(problem, ERR_READ_ONLY,
@@ -125,14 +125,6 @@ static enum err check_allowed(const struct row_plan *plan, char *problem)
 	if (!options->is_confirmed && !plan->own->is_damaged && !plan->report->rows_repaired &&
 	    !plan->outcome->dropped_rows && !(plan->outcome->losses & LOSS_GIVEN_UP))
 		return problem_say(problem, ERR_DAMAGED, "a repair would not change the database");
-	if (keeping_of(plan) == KEEP_LOSSY &&
-	    set_aside_usage(options->data_dir, INSTALL_LOSSY_KIND).count >= INSTALL_LOSSY_MAX)
-		return problem_say(
-			problem, ERR_DAMAGED,
-			"this disk has destroyed data %d times before. Replace it, or move "
-			"the directories " STORE_DB_NAME "." INSTALL_LOSSY_KIND
-			"-N elsewhere. Then run `kedge repair`",
-			INSTALL_LOSSY_MAX);
 	return rebuild_check_possible(options->data_dir, used_bytes, problem);
 }
 
@@ -252,7 +244,13 @@ static enum err replace(struct rebuild *rebuild)
 	if (!e && plan->options->hand_over && !plan->options->hand_over(plan->options->owner))
 		e = problem_say(rebuild->problem, ERR_STORAGE,
 				"the server could not use the new files");
-	return e ? e : install_replace(data_dir, rebuild->problem);
+	if (!e)
+		e = install_replace(data_dir, rebuild->problem);
+	if (!e && keeping_of(plan) == KEEP_LOSSY)
+		install_remove_oldest(data_dir);
+	if (!e && keeping_of(plan) == KEEP_LATEST && install_free_reserve(data_dir))
+		plan->outcome->kept[0] = 0;
+	return e;
 }
 
 /* A refusal by `finish` is the caller's decision, and does not count as a repair. */
@@ -293,13 +291,17 @@ static bool is_lost(const struct rebuild *rebuild)
 /* Pages that another SQLite program wrote have no checksums, so they would look destroyed. */
 static enum err adopt_foreign_pages(struct rebuild *rebuild)
 {
-	if (wal_check(rebuild->db_path, rebuild->problem) || !adopt_would(rebuild->db_path))
+	enum adoption_need need = ADOPT_NOTHING;
+
+	if (!wal_check(rebuild->db_path, rebuild->problem))
+		need = adopt_would(rebuild->db_path);
+	if (need == ADOPT_NOTHING)
 		return ERR_OK;
-	if (!rebuild->plan.options->is_dry_run)
+	if (need == ADOPT_CHECKSUMS || !rebuild->plan.options->is_dry_run)
 		return adopt(rebuild->db_path, rebuild->problem);
 	return problem_say(rebuild->problem, ERR_STORAGE,
-			   "another program has written to the database, so a dry run cannot rely "
-			   "on its page checksums. Nothing was changed. To restore the checksums, "
+			   "another program has changed the page layout of the database, so a dry "
+			   "run cannot read it. Nothing was changed. To convert the database, "
 			   "start the server, or leave out --dry-run");
 }
 

@@ -8,7 +8,7 @@
  *  3. A damaged row that a later row has replaced is dropped, and that history counts as compacted.
  *  4. Whatever is still missing is a loss.  The database is replaced only if the caller accepts it.
  *
- * The damaged files are kept.  After a crash, the next call completes the replacement.
+ * The damaged files are kept (install.h).  After a crash, the next call completes the replacement.
  *
  * Threads: one, while no server uses the directory.
  * Errors: in `problem`.  DAMAGED: a loss is not accepted, or there were too many repairs. */
@@ -55,7 +55,7 @@ struct rebuild_outcome {
 	int64_t lost_from;   /* the first revision that may have lost a row; 0: there is none */
 	int64_t lost_values; /* the number of placeholders */
 	int64_t corrected_pages, dropped_rows;
-	char kept[PATH_MAX]; /* the damaged database; empty if it was not replaced */
+	char kept[PATH_MAX]; /* the damaged database; empty if none was kept */
 };
 
 struct index;

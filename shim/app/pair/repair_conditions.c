@@ -51,10 +51,9 @@ static const struct repair_text {
 	[REPAIR_NO_SPACE] = {"Its disk has too little space for a second database.",
 			     "Free space on the disk; the repair then continues.", NULL},
 	[REPAIR_LIMIT_REACHED] =
-		{"It does not take another copy, because it has been repaired too often.",
-		 "Replace the disk. To allow more repairs, move the directories " KEPT_NAME
-		 " elsewhere.",
-		 NULL},
+		{"It does not take another copy, because it has been repaired too often within a "
+		 "day.",
+		 "Replace the disk. Otherwise, the repair continues within a day.", NULL},
 };
 
 static const char *describe_damage(const struct pair_status *status)

@@ -3,7 +3,7 @@
 
 #include "shim/base/disk_space.h"
 #include "shim/base/log.h"
-#include "shim/repair/repair_log.h"
+#include "shim/repair/install.h"
 #include "shim/store/files/backup.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/set_aside.h"
@@ -47,7 +47,7 @@ bool repair_files_have_room(const char *data_dir, int64_t more_bytes)
 
 int repair_files_count(const char *data_dir)
 {
-	return set_aside_usage(data_dir, REPAIR_KIND).count;
+	return repair_log_count(data_dir, 1);
 }
 
 enum err repair_files_set_aside(const char *data_dir, char problem[PROBLEM_BYTES])
@@ -62,17 +62,18 @@ enum err repair_files_set_aside(const char *data_dir, char problem[PROBLEM_BYTES
 		return e;
 	e = set_aside_database(data_dir, path_of(path, directory, STORE_DB_NAME, ""), problem);
 	if (e)
-		rmdir(directory); /* an empty one would count toward REPAIRS_MAX */
+		rmdir(directory); /* an empty one would count as a kept database */
 	else
 		e = datadir_sync(directory, problem);
-	if (!e) /* only for the report of a failing disk */
-		(void)repair_log_add(data_dir, problem);
-	if (!e)
-		log_warn("pair: moved the corrupt database aside; this member takes a copy from "
-			 "its peer. No action is needed, whatever other lines about this database "
-			 "advise",
-			 LOG_STRING("directory", directory));
-	return e;
+	if (e)
+		return e;
+	(void)repair_log_add(data_dir, problem); /* The database has moved in any case. */
+	log_warn("pair: moved the corrupt database aside; this member takes a copy from "
+		 "its peer. No action is needed, whatever other lines about this database "
+		 "advise",
+		 LOG_STRING("directory", directory));
+	install_remove_oldest(data_dir);
+	return ERR_OK;
 }
 
 void repair_files_clean(const char *data_dir)

@@ -7,18 +7,20 @@
 
 #include "shim/base/buffer.h"
 #include "shim/base/problem.h"
+#include "shim/repair/repair_log.h"
 
 #include <stdatomic.h>
 
-#define REPAIRS_MAX 3	      /* databases that are set aside for a copy */
+#define REPAIRS_MAX REPAIRS_PER_DAY_MAX
 #define REPAIR_KIND "corrupt" /* see set_aside.h */
 #define REPAIR_STAND_IN "kedge.stand-in" /* the directory of a suspended member's empty store */
 #define REPAIR_DONOR "kedge.donor"	 /* the peer's database, until the member is repaired */
 
 /* Whether a second database fits, and `more_bytes` besides. */
 bool repair_files_have_room(const char *data_dir, int64_t more_bytes);
-int repair_files_count(const char *data_dir); /* of the databases that were set aside */
-/* Moves the database into a directory that any command accepts as its --data-dir. */
+int repair_files_count(const char *data_dir); /* of the repairs and copies within a day */
+/* Moves the database into a directory that any command accepts as its --data-dir, and deletes
+ * the oldest such directories (install.h). */
 enum err repair_files_set_aside(const char *data_dir, char problem[PROBLEM_BYTES]);
 /* Removes the stand-in, and the copy that was made for the peer. */
 void repair_files_clean(const char *data_dir);

@@ -14,7 +14,8 @@
 
 static int64_t usable_bytes(const struct store *store, struct disk_space disk)
 {
-	return disk.free_bytes + atomic_load(&store->file_bytes) - atomic_load(&store->in_use_bytes);
+	return disk.free_bytes + atomic_load(&store->file_bytes) -
+	       atomic_load(&store->in_use_bytes);
 }
 
 int64_t room_bytes(const struct store *store, enum room_for whom)

@@ -248,23 +248,25 @@ enum err adopt(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 	return e;
 }
 
-bool adopt_would(const char *db_path)
+enum adoption_need adopt_would(const char *db_path)
 {
 	struct adoption *adoption = adoption_new(db_path);
 	char wal_path[PATH_MAX];
 	struct stat wal;
-	bool would, had_wal;
+	enum adoption_need need = ADOPT_NOTHING;
+	bool had_wal;
 
 	if (!adoption)
-		return false;
+		return need;
 	snprintf(wal_path, sizeof(wal_path), "%s-wal", db_path);
 	had_wal = !access(wal_path, F_OK);
-	would = !check_open(&adoption->examined, db_path, false) && has_foreign_pages(adoption) &&
-		is_kedges(&adoption->examined.conn, &adoption->shape) && is_proven(adoption);
+	if (!check_open(&adoption->examined, db_path, false) && has_foreign_pages(adoption) &&
+		is_kedges(&adoption->examined.conn, &adoption->shape) && is_proven(adoption))
+		need = has_our_shape(&adoption->shape) ? ADOPT_CHECKSUMS : ADOPT_LAYOUT;
 	/* SQLite then removes the empty WAL and the index that this connection has created. */
 	if (adoption->examined.conn.db && !had_wal && !stat(wal_path, &wal) && !wal.st_size)
 		sqlite3_db_config(adoption->examined.conn.db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0,
 				  NULL);
 	adoption_free(adoption);
-	return would;
+	return need;
 }

@@ -23,8 +23,14 @@
 
 enum err adopt(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
 
-/* Whether adopt() would do so, for those who only read: then what is in the pages is true, whatever
- * their sums say.  Changes nothing. */
-bool adopt_would(const char *db_path);
+enum adoption_need {
+	ADOPT_NOTHING,
+	ADOPT_CHECKSUMS, /* some pages need new checksums */
+	ADOPT_LAYOUT,	 /* the file must be rewritten */
+};
+
+/* What adopt() would do.  Unless that is nothing, a reader may use the pages whose checksums are
+ * wrong.  Changes nothing. */
+enum adoption_need adopt_would(const char *db_path);
 
 #endif

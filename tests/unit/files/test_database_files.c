@@ -6,6 +6,7 @@
 #include "shim/repair/install.h"
 #include "shim/store/files/backup.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/set_aside.h"
 #include "tests/unit/files/failing.h"
 
 #include <stdio.h>
@@ -132,7 +133,7 @@ static void test_a_corrupt_database_is_set_aside_as_a_whole(void **state)
 	for (failing_start(FAIL_ANY); failing_next();) {
 		database_write("kedge.db", "old");
 		if (FAILING(repair_files_set_aside(".", problem)) && database_is("kedge.db", "old"))
-			assert_int_equal(repair_files_count("."), 0);
+			assert_int_equal(set_aside_usage(".", REPAIR_KIND).count, 0);
 		else
 			assert_true(database_is("kedge.db.corrupt-1/kedge.db", "old"));
 	}

@@ -253,7 +253,7 @@ static void test_repairs_are_limited_and_keep_one_damaged_file(void **state)
 		assert_int_equal(site_rebuild(site),
 				 i < REPAIRS_PER_DAY_MAX ? ERR_OK : ERR_DAMAGED);
 	}
-	assert_int_equal(set_aside_usage(site->rig.dir, NULL).count, 0);
+	assert_int_equal(set_aside_usage(site->rig.dir, "corrupt").count, 0);
 	find(inside(site, "kedge.db.repaired/kedge.db"), "walue-22-");
 	site->options.is_automatic = false;
 	assert_exact(site);
@@ -267,11 +267,25 @@ static void test_only_three_databases_with_losses_are_kept(void **state)
 	fill(site);
 	rig_down(&site->rig);
 	site->options.accepted = LOSS_VALUES;
+	/* The order is that of the numbers, not of the names. */
+	assert_int_equal(mkdir(inside(site, "kedge.db.corrupt-7"), 0700), 0);
+	rig_copy_file(site->rig.dir, site->copy_dir, STORE_DB_NAME);
+	assert_int_equal(rename(site->copy, inside(site, "kedge.db.apart-1")), 0);
 	for (int i = 0; i <= INSTALL_LOSSY_MAX; i++) {
 		scratch(site->db, value_of(site, 22 + i));
-		assert_int_equal(site_rebuild(site), i < INSTALL_LOSSY_MAX ? ERR_OK : ERR_DAMAGED);
+		assert_int_equal(site_rebuild(site), ERR_OK);
 	}
-	find(inside(site, "kedge.db.corrupt-3/" INSTALL_REPORT_NAME), "key-22");
+	assert_int_equal(set_aside_usage(site->rig.dir, "corrupt").count, INSTALL_LOSSY_MAX);
+	assert_int_equal(access(inside(site, "kedge.db.corrupt-8"), F_OK), -1);
+	find(inside(site, "kedge.db.corrupt-9/" INSTALL_REPORT_NAME), "key-21");
+	find(inside(site, "kedge.db.corrupt-11/" INSTALL_REPORT_NAME), "key-23");
+	assert_int_equal(access(inside(site, "kedge.db.apart-1"), F_OK), 0);
+
+	/* A refused repair deletes nothing. */
+	site->options.accepted = 0;
+	scratch(site->db, value_of(site, 30));
+	assert_int_equal(site_rebuild(site), ERR_DAMAGED);
+	assert_int_equal(set_aside_usage(site->rig.dir, "corrupt").count, INSTALL_LOSSY_MAX);
 }
 
 static void test_a_refusal_leaves_a_missing_database_missing(void **state)
@@ -289,7 +303,7 @@ static void test_a_refusal_leaves_a_missing_database_missing(void **state)
 	assert_int_equal(access(site->db, F_OK), 0);
 }
 
-static void test_a_dry_run_does_not_adopt_the_pages_of_another_program(void **state)
+static void test_a_dry_run_does_not_convert_another_page_layout(void **state)
 {
 	struct site *site = *state;
 	struct stat before, after;
@@ -298,7 +312,7 @@ static void test_a_dry_run_does_not_adopt_the_pages_of_another_program(void **st
 	fill(site);
 	rig_down(&site->rig);
 	assert_int_equal(sqlite3_open(site->db, &db), SQLITE_OK);
-	assert_int_equal(sqlite3_exec(db, "VACUUM; ANALYZE", NULL, NULL, NULL), SQLITE_OK);
+	assert_int_equal(sqlite3_exec(db, "PRAGMA auto_vacuum=FULL; VACUUM", NULL, NULL, NULL), 0);
 	sqlite3_close(db);
 	assert_int_equal(stat(site->db, &before), 0);
 	site->options.is_automatic = false;
@@ -878,7 +892,7 @@ int main(void)
 		TEST(test_repairs_are_limited_and_keep_one_damaged_file),
 		TEST(test_only_three_databases_with_losses_are_kept),
 		TEST(test_a_refusal_leaves_a_missing_database_missing),
-		TEST(test_a_dry_run_does_not_adopt_the_pages_of_another_program),
+		TEST(test_a_dry_run_does_not_convert_another_page_layout),
 		TEST(test_a_refusal_does_not_checkpoint_the_wal),
 		TEST(test_an_interrupted_replacement_is_refused_and_then_completed),
 		TEST(test_keys_of_destroyed_leases_still_expire),
