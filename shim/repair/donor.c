@@ -97,7 +97,7 @@ enum err donor_open(struct donor *donor, const struct rebuild_donor *given, cons
 	struct snapshot_status status;
 	enum err e;
 
-	*donor = (struct donor){0};
+	*donor = (struct donor){.is_chosen = given->is_required};
 	if (etcd_snapshot_is_one(given->path))
 		e = open_etcd(donor, given->path, data_dir, own->cluster_id, problem);
 	else

@@ -15,6 +15,7 @@ struct donor {
 	int64_t common;	  /* the histories are identical up to this row */
 	bool is_related;  /* it is of the same cluster, and no row contradicts */
 	bool is_same_run; /* ... and the server has not restarted since the copy was made */
+	bool is_chosen;	  /* by an operator */
 };
 
 /* A snapshot in etcd's format is converted in a temporary file in data_dir. */

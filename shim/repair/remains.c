@@ -79,6 +79,11 @@ static void read_numbers(struct remains *remains, const struct salvage *base)
 	remains->swept = revision_setting(base, SETTING_SWEPT, NEVER_COMPACTED);
 	remains->sweeping = revision_setting(base, SETTING_SWEEPING, remains->contiguous_after);
 	remains->sweeping = MAX(remains->sweeping, remains->swept);
+	if (!base->tables[TABLE_SETTINGS].gap_count)
+		remains->sum =
+			(struct live_sum){revision_setting(base, SETTING_LIVE_REVISION, 0),
+					  (uint64_t)salvage_setting(base, SETTING_LIVE_SUM, 0)};
+	remains->has_dropped_write = base->has_stray_rows;
 	if (small->tables[TABLE_LEASES].gap_count)
 		remains->losses |= LOSS_LEASES;
 	if (small->tables[TABLE_STATE].gap_count)
@@ -181,6 +186,40 @@ static enum err add_missing_revisions(const struct remains *remains, struct cata
 	return ERR_OK;
 }
 
+/* A swept row will be dropped with the older rows of its key, so it counts as a deletion. */
+static enum err add_to_index(struct index *index, const struct row_entry *entry)
+{
+	struct row row = {0};
+	enum err e = salvage_row(entry, &row);
+	struct version version = row_version(&row);
+
+	if (e || (entry->is_swept && version.invisible))
+		return e;
+	version.tombstone |= entry->is_swept;
+	return index_add(index, row.key, &version);
+}
+
+enum err remains_check_sum(struct remains *remains, int64_t through)
+{
+	int64_t revision = remains->sum.revision;
+	struct catalog *log = remains->log;
+	struct index *index = NULL;
+	enum err e;
+
+	if (log->gap_count || revision < MAX(1, MAX(remains->contiguous_after, remains->sweeping)))
+		return ERR_OK;
+	e = index_new(&index);
+	for (size_t i = 0; !e && i < log->count && row_main(log->entries[i].number) <= revision;
+	     i++)
+		e = add_to_index(index, &log->entries[i]);
+	if (!e && !live_sum_fits(remains->sum, index)) {
+		catalog_add_gap(log, 1, last_row_of(through));
+		remains->has_dropped_write = true;
+	}
+	index_free(index);
+	return e;
+}
+
 enum err remains_find_gaps(struct remains *remains, bool is_head_exact)
 {
 	int64_t floor = last_row_of(remains->contiguous_after);
@@ -197,6 +236,8 @@ enum err remains_find_gaps(struct remains *remains, bool is_head_exact)
 	    !load_is_whole(newest, remains->head, remains->contiguous_after))
 		catalog_add_gap(&found, MAX(newest, floor) + 1, end);
 	catalog_take_gaps(log, &found);
+	if (!e)
+		e = remains_check_sum(remains, remains->contiguous_after);
 	remains->is_damaged |= log->gap_count > 0;
 	return e ? e : log->error;
 }

@@ -8,6 +8,7 @@
 #define SHIM_REPAIR_REMAINS_H
 
 #include "shim/repair/salvage.h"
+#include "shim/store/live_sum.h"
 
 struct remains {
 	struct image *image;
@@ -23,14 +24,19 @@ struct remains {
 	int64_t swept;		  /* no row that is unneeded at this revision is left */
 	int64_t sweeping;	  /* no row that is needed at this revision or later was removed */
 	int64_t contiguous_after; /* every later revision must have its rows */
+	struct live_sum sum;
+	bool has_dropped_write; /* rows are missing or back, and nothing shows where */
 };
 
 enum err remains_open(const char *db_path, struct remains **ret_remains);
 void remains_close(struct remains *remains);
 
 /* Turns rows with a damaged header into gaps.  Where revisions must be contiguous, the row numbers
- * then decide what is missing.  With is_head_exact, nothing is missing after the head. */
+ * then decide what is missing.  With is_head_exact, nothing is missing after the head.  If the rows
+ * contradict the stored sum, the whole compacted history is a gap. */
 enum err remains_find_gaps(struct remains *remains, bool is_head_exact);
+/* If a log without gaps contradicts the stored sum, all revisions up to `through` become a gap. */
+enum err remains_check_sum(struct remains *remains, int64_t through);
 
 static inline int64_t last_row_of(int64_t revision)
 {

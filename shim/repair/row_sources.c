@@ -59,13 +59,17 @@ static enum err add_local_snapshots(struct row_plan *plan, char *problem)
 }
 
 /* These rows existed once, but nothing says whether their keys were deleted later.  The gaps stay,
- * so the rows are used only if that loss is accepted. */
+ * so the rows are used only if that loss is accepted.  After a dropped write, the gap is the whole
+ * history, and every key that was deleted since the donor was made would return.  Only an operator
+ * may choose that. */
 static enum err add_uncertain_rows(struct row_plan *plan, const struct donor *donor)
 {
 	const struct catalog *other = donor->remains->log;
 	struct catalog *log = plan->own->log;
 	enum err e = ERR_OK;
 
+	if (plan->own->has_dropped_write && !donor->is_chosen)
+		return ERR_OK;
 	for (size_t i = 0; i < other->count && !e; i++) {
 		struct row_entry entry = other->entries[i];
 		struct row row = {0};
@@ -169,6 +173,9 @@ enum err row_plan_gather(struct row_plan *plan, char problem[PROBLEM_BYTES])
 		e = add_local_snapshots(plan, problem);
 	for (size_t i = 0; i < plan->donor_count && !e; i++)
 		plan->report->rows_repaired += donor_close_gaps(&plan->donors[i], plan->own);
+	/* A gap that a donor has closed may have hidden a dropped write elsewhere. */
+	if (!e && plan->donor_count)
+		e = remains_check_sum(plan->own, plan->own->sum.revision);
 	if (!e && log->gap_count && options->index)
 		e = row_plan_recall(plan);
 	for (size_t i = 0; i < plan->donor_count && !e; i++)

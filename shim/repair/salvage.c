@@ -307,6 +307,7 @@ static void adopt_orphans(struct tree_scan *scan, bool is_exact)
 		has_strays |= !is_expected && is_exact && !catalog_find(log, number);
 	}
 	/* The disk has dropped a write, so the tree proves nothing. */
+	scan->salvage->has_stray_rows = has_strays;
 	if (has_strays)
 		catalog_add_gap(log, 1, INT64_MAX);
 }

@@ -7,6 +7,7 @@
 #include "shim/store/db/wal.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/internal.h"
+#include "shim/store/live_sum.h"
 #include "shim/store/load.h"
 
 #include <stdlib.h>
@@ -19,6 +20,8 @@ struct log_walk {
 	int64_t before;
 	int64_t compacted;
 	struct index *lost; /* the keys whose current version is a placeholder */
+	struct live_sum sum;
+	struct index *summed; /* the rows up to the revision of the sum */
 };
 
 static void report_row(struct check_report *report, int64_t number, struct bytes key,
@@ -55,20 +58,33 @@ static enum err track_placeholder(struct index *lost, const struct row *row)
 	return pair_is_live(&known) ? index_add(lost, row->key, &version) : ERR_OK;
 }
 
+static enum err track_sum(struct log_walk *walk, const struct row *row)
+{
+	struct version version = row_version(row);
+
+	/* A row that is out of order has been reported, and must not enter the index. */
+	if (walk->report->findings || row_main(row->rev) > walk->sum.revision)
+		return ERR_OK;
+	return index_add(walk->summed, row->key, &version);
+}
+
 static enum err count_row(void *context, const struct row *row, bool sound)
 {
 	struct log_walk *walk = context;
 	struct check_report *report = walk->report;
+	enum err e;
 
 	report->rows++;
 	if (sound && !load_follows(row, walk->before, walk->compacted))
 		check_found(report, "log: rows are missing between revisions %lld and %lld",
 			    (long long)row_main(walk->before), (long long)row_main(row->rev));
 	walk->before = row->rev;
-	if (sound)
-		return track_placeholder(walk->lost, row);
-	report_row(report, row->rev, row->key, "checksum mismatch");
-	return ERR_OK;
+	if (!sound) {
+		report_row(report, row->rev, row->key, "checksum mismatch");
+		return ERR_OK;
+	}
+	e = track_sum(walk, row);
+	return e ? e : track_placeholder(walk->lost, row);
 }
 
 /* --- the whole database ----------------------------------------------------------------------- */
@@ -100,18 +116,26 @@ static void note_pages(struct examined *examined)
 
 static void check_log(struct examined *examined, const struct schema_numbers *numbers)
 {
-	struct log_walk walk = {examined->report, 0, numbers->compacted, NULL};
+	struct log_walk walk = {.report = examined->report, .compacted = numbers->compacted};
 
-	if (index_new(&walk.lost) || check_rows(examined, count_row, &walk))
+	(void)live_sum_read(&examined->conn, &walk.sum); /* check_small() reports the settings. */
+	if (index_new(&walk.lost) || index_new(&walk.summed) ||
+	    check_rows(examined, count_row, &walk))
 		check_found(examined->report, "log: cannot read all rows");
 	else if (!load_is_whole(walk.before, numbers->head, numbers->compacted))
 		check_found(examined->report,
 			    "log: rows are missing after revision %lld, up to %lld",
 			    (long long)row_main(walk.before), (long long)numbers->head);
+	else if (!examined->report->findings && !live_sum_fits(walk.sum, walk.summed))
+		check_found(examined->report,
+			    "log: rows up to revision %lld are missing, or are back after their "
+			    "removal",
+			    (long long)walk.sum.revision);
 	if (walk.lost)
 		index_scan(walk.lost, BYTES_LITERAL("\0"), BYTES_LITERAL("\0"), REV_MAIN_MAX,
 			   report_placeholder, examined->report);
 	index_free(walk.lost);
+	index_free(walk.summed);
 }
 
 static enum err examine(const char *db_path, struct check_report *report, char *problem)

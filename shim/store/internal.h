@@ -94,6 +94,7 @@ struct store {
 	struct inbox inbox;
 	struct writer *writer;
 	int64_t newest_row; /* of the log, 0: there is none; the writer's */
+	uint64_t live_sum;  /* at the head (live_sum.h); the writer's */
 };
 
 struct store_reader {

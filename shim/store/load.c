@@ -3,6 +3,7 @@
 
 #include "shim/store/cache_sizes.h"
 #include "shim/store/db/schema.h"
+#include "shim/store/live_sum.h"
 
 #include <stdio.h>
 #include <sys/param.h>
@@ -109,6 +110,25 @@ static enum err load_log(struct store *store, struct conn *conn)
 	return e;
 }
 
+/* After a clean stop, the stored sum is that of the head, so one pass over the index is enough. */
+static enum err load_sum(struct store *store, struct conn *conn)
+{
+	struct live_sum stored = {0};
+	enum err e = live_sum_read(conn, &stored);
+
+	if (e)
+		return e;
+	if (!live_sum_fits(stored, store->index))
+		return fault(ERR_DAMAGED,
+			     "log rows up to revision %lld are missing, or are back after their "
+			     "removal. The disk may have dropped a write",
+			     (long long)stored.revision);
+	store->live_sum = stored.revision && stored.revision >= row_main(store->newest_row)
+				  ? stored.value
+				  : live_sum_of_index(store->index, REV_MAIN_MAX);
+	return ERR_OK;
+}
+
 static enum err load_lease(struct store *store, int64_t id, int64_t ttl_seconds)
 {
 	if (!load_lease_is_sound(id, ttl_seconds))
@@ -151,6 +171,8 @@ enum err load_all(struct store *store, struct conn *conn, char problem[STORE_PRO
 		e = load_leases(store, conn);
 	if (!e)
 		e = load_log(store, conn);
+	if (!e)
+		e = load_sum(store, conn);
 	if (!e)
 		e = set_cache(conn, cache_sizes_for(&store->config).writer_kib);
 	if (e == ERR_DAMAGED)

@@ -8,13 +8,14 @@
 #include "shim/store/db/schema.h"
 #include "shim/store/internal.h"
 
-/* Fills store->index, store->lessor and store->newest_row. */
+/* Fills store->index, store->lessor, store->newest_row and store->live_sum.  DAMAGED: a row is
+ * corrupt, out of place or missing. */
 enum err load_all(struct store *store, struct conn *conn, char problem[STORE_PROBLEM_BYTES]);
 
 /* Above the compaction every revision has its rows, numbered without a gap, so a row that is gone,
  * stands twice or stands in another's place is noticed: whether `row` may follow `before`, and
- * whether the newest one may be the last.  Not noticed: rows gone from the end of the newest
- * revision, when its first is there. */
+ * whether the newest one may be the last.  Only live_sum.h notices rows that are missing below the
+ * compaction, or from the end of the newest revision. */
 bool load_follows(const struct row *row, int64_t before, int64_t compacted);
 bool load_is_whole(int64_t newest, int64_t head, int64_t compacted);
 bool load_lease_is_sound(int64_t id, int64_t ttl_seconds);

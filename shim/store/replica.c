@@ -64,6 +64,8 @@ static enum err read_numbers(struct conn *conn, struct replica_state *replica)
 	enum err e = schema_numbers_read(conn, &replica->numbers);
 
 	if (!e)
+		e = live_sum_read(conn, &replica->sum);
+	if (!e)
 		e = newest_row(conn, &newest);
 	if (row_main(newest) > replica->numbers.head)
 		replica->numbers.head = row_main(newest);

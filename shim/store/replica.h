@@ -10,9 +10,11 @@
 
 #include "shim/store/db/conn.h"
 #include "shim/store/db/schema.h"
+#include "shim/store/live_sum.h"
 
 struct replica_state {
 	struct schema_numbers numbers;
+	struct live_sum sum;
 	struct group_lease *leases;
 	size_t lease_count;
 };

@@ -200,6 +200,8 @@ static enum err begin(struct catchup *catchup)
 	begin.restored = numbers->restored;
 	begin.rolls_back = numbers->rolls_back;
 	begin.moved = numbers->moved;
+	begin.live_revision = catchup->moment.sum.revision;
+	begin.live_sum = catchup->moment.sum.value;
 	begin.needed_bytes = needed_bytes(catchup);
 	if (encode_bytes_field(&encoded, STREAM_FIELD_BEGIN,
 			       bytes_of(bytes, kedge__stream__pair_begin__pack(&begin, bytes))))

@@ -21,6 +21,7 @@ struct snapshot_receiver {
 	struct replication *stream;
 	uint64_t session;
 	struct schema_numbers numbers;
+	struct live_sum sum; /* the leader's, so that the start notices rows that it has lost */
 	struct fresh_file file;
 	char *path;
 	struct inbox parts;
@@ -70,8 +71,10 @@ static enum err finish(struct snapshot_receiver *snapshot)
 {
 	const struct schema_numbers *numbers = &snapshot->numbers;
 	struct conn *conn = &snapshot->file.conn;
-	enum err e = conn_setting_set(conn, SETTING_HEAD, numbers->head);
+	enum err e = snapshot->sum.revision ? live_sum_write(conn, snapshot->sum) : ERR_OK;
 
+	if (!e)
+		e = conn_setting_set(conn, SETTING_HEAD, numbers->head);
 	if (!e && numbers->compacted != NEVER_COMPACTED)
 		e = conn_setting_set(conn, SETTING_COMPACTED, numbers->compacted);
 	if (!e)
@@ -167,6 +170,7 @@ struct snapshot_receiver *snapshot_receive_start(struct replication *stream,
 		.alarms = begin->alarms,
 	};
 	snapshot->numbers.identity.cluster_id = begin->cluster_id;
+	snapshot->sum = (struct live_sum){begin->live_revision, begin->live_sum};
 	inbox_init(&snapshot->parts, PARTS_MAX);
 	log_info("pair: receiving a full copy of the leader's database",
 		 LOG_INT("revision", begin->head));

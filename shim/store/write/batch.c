@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/write/batch.h"
 
+#include "shim/store/live_sum.h"
 #include "shim/store/read/keyrow.h"
 
 #include <assert.h>
@@ -16,6 +17,7 @@ void batch_init(struct batch *batch, struct store *store, struct conn *conn)
 		.store = store,
 		.conn = conn,
 		.head = atomic_load(&store->head),
+		.live_sum = store->live_sum,
 		.wait = store->wait,
 		.compacted = NEVER_COMPACTED,
 	};
@@ -175,6 +177,7 @@ static void undo_op(struct batch *batch)
 		batch_broken(batch, conn_do(batch->conn, STMT_OP_KEEP));
 	}
 	batch->head = batch->op.head;
+	batch->live_sum = batch->op.live_sum;
 	batch->state_count = batch->op.state_count;
 	lease_group_undo(&batch->leases, batch->op.lease_steps);
 	while (batch->event_count > batch->op.event_count)
@@ -205,6 +208,7 @@ void batch_begin_op(struct batch *batch)
 		.state_count = batch->state_count,
 		.undos = batch->undos,
 		.head = batch->head,
+		.live_sum = batch->live_sum,
 	};
 }
 
@@ -251,6 +255,7 @@ enum err batch_abort(struct batch *batch)
 	while (batch->change_count)
 		undo_change(batch);
 	batch->head = atomic_load(&batch->store->head);
+	batch->live_sum = batch->store->live_sum;
 	batch->wait = batch->store->wait;
 	batch_clear(batch);
 	return e;
@@ -336,13 +341,19 @@ static void fill_change(struct change *change, const struct row *row,
 	event_set_prev(event, previous);
 }
 
-/* key: NULL where it is not in the index yet. */
+/* Also updates the batch's sum.  `key` is NULL if it is not in the index yet. */
 static enum err add_to_index(struct batch *batch, struct index_key *key, const struct row *row)
 {
 	struct version version = store_row_version(batch->store, row);
+	struct index_pair pair = index_key_pair(key, INT64_MAX);
 	struct store *store = batch->store;
 	enum err e;
 
+	batch->live_sum -= live_sum_of_key(&pair);
+	pair.newest = version;
+	if (!version.invisible)
+		pair.visible = version;
+	batch->live_sum += live_sum_of_key(&pair);
 	pthread_rwlock_wrlock(&store->index_lock);
 	e = key ? index_key_add(store->index, key, &version)
 		: index_add(store->index, row->key, &version);

@@ -26,6 +26,7 @@ struct op_start {
 	size_t state_count;
 	struct apply_undo *undos;
 	int64_t head;
+	uint64_t live_sum;
 	int64_t ending_lease; /* the lease whose keys are being deleted; 0: none */
 	bool is_expiring;     /* ... because it expired, not because it was revoked */
 
@@ -42,7 +43,8 @@ struct apply {
 struct batch {
 	struct store *store;
 	struct conn *conn;
-	int64_t head; /* newest revision, this batch's included */
+	int64_t head;	   /* newest revision, this batch's included */
+	uint64_t live_sum; /* with all changes of this batch (live_sum.h) */
 
 	struct wait_mark wait; /* as this batch leaves it */
 

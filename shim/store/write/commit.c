@@ -2,6 +2,7 @@
 #include "shim/store/write/commit.h"
 
 #include "shim/store/db/room.h"
+#include "shim/store/live_sum.h"
 #include "shim/store/write/cut.h"
 #include "shim/store/write/op_prefetch.h"
 #include "shim/store/write/writer.h"
@@ -333,6 +334,21 @@ static enum err choose_durability(struct writer *writer)
 	return writer->batch.failed;
 }
 
+/* The commit after a complete checkpoint begins the WAL anew, so the checkpointed rows are then
+ * only in the database file.  A compaction makes the stored sum invalid. */
+static enum err store_sum(struct writer *writer)
+{
+	struct batch *batch = &writer->batch;
+	bool is_checkpointed = writer->checkpoint.pages == writer->checkpoint.folded;
+	bool has_rows = batch->head > store_settled(writer->store);
+
+	if (writer->commit.group.is_deferred ||
+	    (batch->compacted == NEVER_COMPACTED && !(is_checkpointed && has_rows)))
+		return ERR_OK;
+	return batch_broken(batch, live_sum_write(&writer->conn,
+						  (struct live_sum){batch->head, batch->live_sum}));
+}
+
 void commit_begin(struct writer *writer, struct inbox_node **waiting, size_t due_count)
 {
 	enum err e;
@@ -341,6 +357,8 @@ void commit_begin(struct writer *writer, struct inbox_node **waiting, size_t due
 	e = run(writer, waiting, due_count);
 	if (!e)
 		e = choose_durability(writer);
+	if (!e)
+		e = store_sum(writer);
 	if (e && err_is_passing(e)) {
 		obstacle_note(writer->store, e, writer->conn.is_over_quota);
 		end_taken_back(writer, e);

@@ -69,6 +69,7 @@ void writer_publish(struct writer *writer)
 	atomic_fetch_and(&store->alarms, ~batch->alarms_cleared);
 	if (batch->alarms_cleared & 1u << ALARM_NOSPACE)
 		atomic_store(&store->obstacle.is_disk_full, false);
+	store->live_sum = batch->live_sum;
 	if (batch->change_count)
 		store->newest_row = batch->changes[batch->change_count - 1].row;
 	if (batch->compacted != NEVER_COMPACTED) {

@@ -7,6 +7,7 @@
 #include "shim/base/retry_delay.h"
 #include "shim/store/client_wait.h"
 #include "shim/store/db/room.h"
+#include "shim/store/live_sum.h"
 #include "shim/store/write/cut.h"
 #include "shim/store/writer_pulse.h"
 
@@ -355,6 +356,22 @@ enum err writer_new(struct store *store, struct conn *conn, int64_t swept,
 	return ERR_OK;
 }
 
+/* Closing checkpoints the WAL.  If this commit fails, the earlier sum stays valid. */
+static void store_last_sum(struct writer *writer)
+{
+	const struct store *store = writer->store;
+	struct live_sum sum = {store_head(store), store->live_sum}, stored = {0};
+	struct conn *conn = &writer->conn;
+
+	if (store->is_scratch || atomic_load(&store->stopped) || writer->checkpoint.has_given_up ||
+	    store_settled(store) < sum.revision || live_sum_read(conn, &stored) ||
+	    stored.revision == sum.revision)
+		return;
+	if ((conn_do(conn, STMT_BEGIN) || live_sum_write(conn, sum) || conn_commit(conn)) &&
+	    conn_in_transaction(conn))
+		conn_do(conn, STMT_ROLLBACK);
+}
+
 void writer_free(struct writer *writer)
 {
 	if (!writer)
@@ -362,6 +379,7 @@ void writer_free(struct writer *writer)
 	assert(!writer->started && !writer->waiting && !writer->answers.physical);
 	assert(!commit_is_open(&writer->commit));
 	checkpoint_stop(&writer->checkpoint);
+	store_last_sum(writer);
 	batch_fini(&writer->batch);
 	sweeper_fini(&writer->sweeper);
 	conn_close(&writer->conn);
