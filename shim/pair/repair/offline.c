@@ -157,6 +157,96 @@ static void note_tip(struct member_repair *repair)
 	history->tip = tip;
 }
 
+/* --- repairs by an operator ------------------------------------------------------------------- */
+
+static bool has_best_copy(const struct member_record *member)
+{
+	enum repair_standing standing = member->history.repair.standing;
+
+	return standing == STANDING_BEST_COPY ||
+	       (member->facts.degraded && standing != STANDING_PEER_LEADS);
+}
+
+/* After a loss, a member that does not lead needs a full copy from its peer. */
+static enum err check_peer_can_copy(const struct member_record *member, char *problem)
+{
+	if (member->history.repair.standing != STANDING_PEER_CORRUPT)
+		return ERR_OK;
+	return problem_say(
+		problem, ERR_DAMAGED,
+		"the other member may have newer writes, and its database is corrupt too, so this "
+		"member could not serve after the repair. Nothing was changed. Start this member, "
+		"and follow the advice of `kedge pair status`");
+}
+
+/* The terms would claim rows that are lost.  Without them, the peer saves its own database to a
+ * file before it takes this one. */
+static enum err finish_manual(void *context, const struct rebuild *rebuild, struct conn *target,
+			      const struct rebuild_outcome *outcome, char problem[PROBLEM_BYTES])
+{
+	struct member_repair *repair = context;
+	const struct rebuild_options *manual = repair->manual;
+	enum err e = manual->finish
+			     ? manual->finish(manual->context, rebuild, target, outcome, problem)
+			     : ERR_OK;
+	sqlite3_stmt *stmt;
+	int64_t id = 0;
+
+	if (e || !(outcome->losses & ~(unsigned)LOSSES_IN_PLACE))
+		return e;
+	if (!has_best_copy(&repair->state.member))
+		return check_peer_can_copy(&repair->state.member, problem);
+	stmt = bind_record(target, STMT_STATE_DELETE, TERMS_NAME);
+	e = stmt ? conn_run(target, stmt) : ERR_STORAGE;
+	if (!e)
+		e = conn_setting_get(target, SETTING_CLUSTER_ID, 0, &id);
+	repair->chosen_id = (uint64_t)id;
+	if (e || manual->is_dry_run)
+		return e;
+	/* A crash may follow the installation.  Until then, no database has this new ID. */
+	repair->state.member.history.chosen_id = repair->chosen_id;
+	return pair_state_write(&repair->state, problem);
+}
+
+enum err repair_rebuild(const struct rebuild_options *options, struct check_report *report,
+			struct rebuild_outcome *ret_outcome, char problem[PROBLEM_BYTES])
+{
+	struct member_repair repair = {.data_dir = options->data_dir, .manual = options};
+	struct pair_history *history = &repair.state.member.history;
+	struct rebuild_options own = *options;
+	char path[PATH_MAX], why[PROBLEM_BYTES] = "";
+	struct rebuild_donor donors[2];
+	enum err e = open_member(&repair, why);
+
+	/* Without the state, the repair would ignore the donor and the newest known revision. */
+	if ((e == ERR_STORAGE || e == ERR_NOMEM) && !options->is_dry_run)
+		return problem_say(problem, e, "%.400s. Nothing was changed",
+				   why[0] ? why : "out of memory");
+	if (e)
+		return rebuild_database(options, report, ret_outcome, problem);
+	assert(options->donor_count <= 1);
+	if (options->donor_count)
+		donors[0] = options->donors[0];
+	donors[own.donor_count] = peer_donor(&repair, path);
+	own.donor_count += user_path_may_exist(path);
+	own.donors = donors;
+	own.known_head = known_head(&repair);
+	own.finish = finish_manual;
+	own.context = &repair;
+	e = rebuild_database(&own, report, ret_outcome, problem);
+	if (!e && ret_outcome->kept[0]) {
+		keep_rights(&repair);
+		history->repair = (struct repair_notes){.standing = history->repair.standing};
+		if (ret_outcome->losses & ~(unsigned)LOSSES_IN_PLACE) {
+			history->chosen_id = repair.chosen_id;
+			repair.state.member.left_at = 0;
+		}
+		e = pair_state_write(&repair.state, problem);
+	}
+	pair_state_close(&repair.state);
+	return e;
+}
+
 /* --- automatic repairs ------------------------------------------------------------------------ */
 
 static enum err try_rebuild(struct member_repair *repair, enum repair_action action,
@@ -304,96 +394,6 @@ bool repair_starts_suspended(const char *data_dir)
 	is_suspended = repair_is_suspension_due(data_dir, &state.member.history.repair);
 	pair_state_close(&state);
 	return is_suspended;
-}
-
-/* --- repairs by an operator ------------------------------------------------------------------- */
-
-static bool has_best_copy(const struct member_record *member)
-{
-	enum repair_standing standing = member->history.repair.standing;
-
-	return standing == STANDING_BEST_COPY ||
-	       (member->facts.degraded && standing != STANDING_PEER_LEADS);
-}
-
-/* After a loss, a member that does not lead needs a full copy from its peer. */
-static enum err check_peer_can_copy(const struct member_record *member, char *problem)
-{
-	if (member->history.repair.standing != STANDING_PEER_CORRUPT)
-		return ERR_OK;
-	return problem_say(
-		problem, ERR_DAMAGED,
-		"the other member may have newer writes, and its database is corrupt too, so this "
-		"member could not serve after the repair. Nothing was changed. Start this member, "
-		"and follow the advice of `kedge pair status`");
-}
-
-/* The terms would claim rows that are lost.  Without them, the peer saves its own database to a
- * file before it takes this one. */
-static enum err finish_manual(void *context, const struct rebuild *rebuild, struct conn *target,
-			      const struct rebuild_outcome *outcome, char problem[PROBLEM_BYTES])
-{
-	struct member_repair *repair = context;
-	const struct rebuild_options *manual = repair->manual;
-	enum err e = manual->finish
-			     ? manual->finish(manual->context, rebuild, target, outcome, problem)
-			     : ERR_OK;
-	sqlite3_stmt *stmt;
-	int64_t id = 0;
-
-	if (e || !(outcome->losses & ~(unsigned)LOSSES_IN_PLACE))
-		return e;
-	if (!has_best_copy(&repair->state.member))
-		return check_peer_can_copy(&repair->state.member, problem);
-	stmt = bind_record(target, STMT_STATE_DELETE, TERMS_NAME);
-	e = stmt ? conn_run(target, stmt) : ERR_STORAGE;
-	if (!e)
-		e = conn_setting_get(target, SETTING_CLUSTER_ID, 0, &id);
-	repair->chosen_id = (uint64_t)id;
-	if (e || manual->is_dry_run)
-		return e;
-	/* A crash may follow the installation.  Until then, no database has this new ID. */
-	repair->state.member.history.chosen_id = repair->chosen_id;
-	return pair_state_write(&repair->state, problem);
-}
-
-enum err repair_rebuild(const struct rebuild_options *options, struct check_report *report,
-			struct rebuild_outcome *ret_outcome, char problem[PROBLEM_BYTES])
-{
-	struct member_repair repair = {.data_dir = options->data_dir, .manual = options};
-	struct pair_history *history = &repair.state.member.history;
-	struct rebuild_options own = *options;
-	char path[PATH_MAX], why[PROBLEM_BYTES] = "";
-	struct rebuild_donor donors[2];
-	enum err e = open_member(&repair, why);
-
-	/* Without the state, the repair would ignore the donor and the newest known revision. */
-	if ((e == ERR_STORAGE || e == ERR_NOMEM) && !options->is_dry_run)
-		return problem_say(problem, e, "%.400s. Nothing was changed",
-				   why[0] ? why : "out of memory");
-	if (e)
-		return rebuild_database(options, report, ret_outcome, problem);
-	assert(options->donor_count <= 1);
-	if (options->donor_count)
-		donors[0] = options->donors[0];
-	donors[own.donor_count] = peer_donor(&repair, path);
-	own.donor_count += user_path_may_exist(path);
-	own.donors = donors;
-	own.known_head = known_head(&repair);
-	own.finish = finish_manual;
-	own.context = &repair;
-	e = rebuild_database(&own, report, ret_outcome, problem);
-	if (!e && ret_outcome->kept[0]) {
-		keep_rights(&repair);
-		history->repair = (struct repair_notes){.standing = history->repair.standing};
-		if (ret_outcome->losses & ~(unsigned)LOSSES_IN_PLACE) {
-			history->chosen_id = repair.chosen_id;
-			repair.state.member.left_at = 0;
-		}
-		e = pair_state_write(&repair.state, problem);
-	}
-	pair_state_close(&repair.state);
-	return e;
 }
 
 /* --- a member that has lost everything -------------------------------------------------------- */
