@@ -49,7 +49,7 @@ struct election_facts {
 	 * lack them. 0: there are no such revisions. */
 	int64_t foreign_from;
 	/* The database is missing or was rolled back.  The member may follow, but it leads only
-	 * if an operator promotes it. */
+	 * if an operator promotes it, or if it has the best copy of two stale members. */
 	bool stale;
 	bool chosen;	   /* an operator restored the database: its history wins over the peer's */
 	bool unreplicated; /* led as degraded, and the peer has not caught up since */
@@ -73,6 +73,7 @@ struct lineage_comparison {
 	bool own_is_chosen, other_is_chosen;   /* see election_facts.chosen */
 	bool own_must_jump; /* the own head has not reached election_facts.floor yet */
 	bool own_is_larger; /* the own head is the higher one */
+	bool are_related;   /* the histories share a term */
 };
 
 /* Events that an operator must know about.  The values are stored and sent. */

@@ -139,10 +139,12 @@ static bool is_best_copy(const struct election *election)
 {
 	const struct peer_state *other = &election->other;
 
-	if (election->facts.stale || !election->facts.epoch)
+	/* A stale member leads only if both have lost writes of the same history. */
+	if (!election->facts.epoch ||
+	    (election->facts.stale && !(other->stale && election->comparison.are_related)))
 		return false;
-	/* If a stale peer has the newest copy, only an operator can decide. */
-	if (other->stale || !other->epoch)
+	/* If only the peer is stale and has the newest copy, an operator must decide. */
+	if (other->stale != election->facts.stale || !other->epoch)
 		return election->comparison.other != SURPLUS_DATA ||
 		       election->comparison.own == SURPLUS_DATA || !other->epoch;
 	if (election->comparison.own != election->comparison.other)

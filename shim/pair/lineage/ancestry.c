@@ -255,7 +255,8 @@ void ancestry_compare(struct pair_core *core)
 	if (other->number && !other->has_lineage)
 		comparison = compare_with_old_release(core);
 	else if (other->number && ancestry->has_peer_yielded && update_own(core))
-		comparison = (struct lineage_comparison){.is_known = true, .own = SURPLUS_DATA};
+		comparison = (struct lineage_comparison){
+			.is_known = true, .own = SURPLUS_DATA, .are_related = true};
 	else if (other->number && other->number == ancestry->peer_number && update_own(core))
 		comparison = lineage_compare(&ancestry->own, &ancestry->peer);
 	comparison.own_is_larger &= head_without_skip(core) > ancestry->peer.head;

@@ -107,6 +107,7 @@ struct lineage_comparison lineage_compare(const struct lineage *own, const struc
 		comparison.own == SURPLUS_DATA && !own->is_stale && !own->is_set_aside;
 	comparison.other_claims =
 		comparison.other == SURPLUS_DATA && !peer->is_stale && !peer->is_set_aside;
+	comparison.are_related = lineage_common(own, peer) >= 0;
 	comparison.own_is_larger = own->head > peer->head;
 	/* Once the peer has taken the restored database, the restore is part of both histories. */
 	comparison.own_is_chosen = own->is_chosen && is_other_cluster;

@@ -19,12 +19,13 @@
  *   L2  a history never gives way to one of its own ancestors.  Exceptions, all covered by L1: a
  *       last write of unknown outcome; a stale member whose peer has the right to lead; a member
  *       that gave way to another history earlier
- *   L3  a member that lost its database or a part of it leads only after a promotion
+ *   L3  a member that lost its database or a part of it leads only after a promotion, or if its
+ *       peer has lost writes of the same history too
  *   L4  a restored member is reported; connected members get in sync unless one is stale, and the
  *       witness then grants the next failover
  *
  * Not modelled: `snapshot restore`, users and roles, a full list of terms, a merge in batches,
- * peers of release 0.3.0, and the incident for a restored witness. */
+ * self-repair, peers of release 0.3.0, and the incident for a restored witness. */
 #ifndef WRITES
 #define WRITES 2
 #endif
@@ -271,9 +272,11 @@ inline copy_disk(to, from) {
 	  (OWN.turn != PEER.turn -> OWN.turn < PEER.turn : \
 	   (OWN.head != PEER.head -> OWN.head < PEER.head : \
 	    (surplus[i] != surplus[1 - i] -> surplus[i] < surplus[1 - i] : i == 1)))))
+#define BOTH_LOST_WRITES (OWN.stale && PEER.stale && (OWN.terms & PEER.terms))
 #define IS_BEST_COPY \
-	(!OWN.stale && \
-	 (PEER.stale -> surplus[1 - i] != DATA || surplus[i] == DATA || errs(STALE_LOSES) : \
+	((!OWN.stale || BOTH_LOST_WRITES) && \
+	 (PEER.stale != OWN.stale -> \
+	  surplus[1 - i] != DATA || surplus[i] == DATA || errs(STALE_LOSES) : \
 	  (surplus[i] != surplus[1 - i] -> surplus[i] > surplus[1 - i] : \
 	   (OWN.peer_restored != PEER.peer_restored -> OWN.peer_restored : \
 	    (OWN.turn != PEER.turn -> OWN.turn > PEER.turn : i == 0)))))
@@ -411,6 +414,7 @@ inline take_step() {
 		assert(!DESCENDS(PEER, OWN) || surplus[1 - i] == UNCONFIRMED ||
 		       (action == LEAD_WHO_IS_BEHIND && (PEER.stale || PEER.apart)) ||
 		       PEER.released_at);
+		OWN.has_lost_data = OWN.has_lost_data && !BOTH_LOST_WRITES;
 		OWN.turn = MAX(OWN.turn, PEER.turn) + 1;
 		OWN.apart = false;
 		forget_notes();

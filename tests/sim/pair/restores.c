@@ -251,13 +251,15 @@ void restores_boot_clone(struct member *member)
 
 /* --- at the end of a run ---------------------------------------------------------------------- */
 
-/* If the newest copy is at a member that was rolled back, only an operator can let it lead. */
+/* If the newest copy is at a member that was rolled back, only an operator can let it lead, unless
+ * its peer has lost writes of the same history too. */
 void restores_call_operator(struct boxes *world)
 {
 	struct member *member = world->members[chance_below(&world->chance, 2)];
 	const struct election *election = member->is_running ? &member->pair->core.election : NULL;
 
 	if (election && election->facts.stale && election->comparison.is_known &&
+	    !(election->other.stale && election->other.epoch && election->comparison.are_related) &&
 	    (election->other.stale || !election->other.epoch ||
 	     (election->comparison.own == SURPLUS_DATA &&
 	      election->comparison.other != SURPLUS_DATA)))

@@ -18,6 +18,7 @@ struct member {
 	enum pair_role role;
 	enum surplus surplus;
 	bool needs_file;
+	bool is_foreign; /* its history shares no term with any other */
 	int64_t head;
 };
 
@@ -40,6 +41,7 @@ static bool is_possible(const struct member *member)
 	       (facts->unfenced || (!facts->behind && !facts->chosen)) &&
 	       !(facts->in_sync && (facts->stale || !facts->epoch)) &&
 	       (member->surplus == SURPLUS_DATA || !member->needs_file) &&
+	       (facts->stale || !member->is_foreign) &&
 	       (member->role == PAIR_WAITING || facts->degraded);
 }
 
@@ -62,6 +64,7 @@ static int list_members(void **state)
 		member.surplus = (enum surplus)take_digit(&rest, SURPLUS_DATA + 1);
 		member.needs_file = take_digit(&rest, 2);
 		member.head = 10 + take_digit(&rest, 2);
+		member.is_foreign = take_digit(&rest, 2);
 		if (rest || member_count == MEMBERS_MAX)
 			return !rest;
 		if (is_possible(&member))
@@ -91,6 +94,7 @@ static void start(struct election *election, uint8_t member, const struct member
 		.own_is_chosen = own->facts.chosen,
 		.other_is_chosen = peer->facts.chosen,
 		.own_is_larger = own->head > peer->head,
+		.are_related = !own->is_foreign && !peer->is_foreign,
 	};
 }
 
@@ -143,13 +147,15 @@ static bool check_taking(const struct election election[2])
 		if (!takes_lead(&election[i]))
 			continue;
 		assert_false(takes_lead(&election[!i]) || election[!i].facts.in_sync);
-		assert_false(election[i].facts.stale || !election[i].facts.epoch);
+		assert_true(election[i].facts.epoch);
+		if (election[i].facts.stale)
+			assert_true(election[!i].facts.stale && election[i].comparison.are_related);
 		return true;
 	}
 	return false;
 }
 
-static void at_most_one_member_takes_the_lead_and_never_a_stale_one(void **state)
+static void at_most_one_member_takes_the_lead_and_no_stale_one_from_a_sound_one(void **state)
 {
 	(void)state;
 	for_all_meetings(check_taking);
@@ -157,9 +163,11 @@ static void at_most_one_member_takes_the_lead_and_never_a_stale_one(void **state
 
 static bool check_best_copy(const struct election election[2])
 {
+	if (election[0].facts.stale != election[1].facts.stale ||
+	    !election[0].comparison.are_related)
+		return false;
 	for (int i = 0; i < 2; i++)
-		if (election[i].facts.in_sync || election[i].facts.stale ||
-		    !election[i].facts.epoch)
+		if (election[i].facts.in_sync || !election[i].facts.epoch)
 			return false;
 	assert_true(takes_lead(&election[0]) || takes_lead(&election[1]));
 	assert_true(election[takes_lead(&election[1])].comparison.own >=
@@ -329,7 +337,8 @@ static void a_used_epoch_is_passed_only_after_the_follower_confirms(void **state
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(at_most_one_member_takes_the_lead_and_never_a_stale_one),
+		cmocka_unit_test(
+			at_most_one_member_takes_the_lead_and_no_stale_one_from_a_sound_one),
 		cmocka_unit_test(of_two_copies_the_one_with_more_surplus_leads),
 		cmocka_unit_test(an_ancestor_is_never_the_best_copy),
 		cmocka_unit_test(exactly_one_of_two_leaders_yields),
