@@ -246,6 +246,7 @@ static void send_state(struct ha_pair *pair, const char *refuses, unsigned ackno
 					     .acknowledges = acknowledges,
 					     .integrity = pair->repair.own,
 					     .has_yielded = pair->repair.has_yielded,
+					     .offer = pair->repair.offer,
 					     .problems = pair->problems};
 
 	election_own_state(&pair->core.election, &message.peer_state);

@@ -201,14 +201,13 @@ static enum err write_database(struct rebuild *rebuild, struct fresh_file *targe
 	struct row_plan *plan = &rebuild->plan;
 	const struct rebuild_options *options = plan->options;
 	struct store_identity identity;
-	int64_t next_head = 0;
+	int64_t seen = MAX(plan->seen_revision, options->peer_head), next_head = 0;
 	char path[PATH_MAX];
 	enum err e = schema_identity_new(&identity);
 
 	snprintf(path, sizeof(path), "%s/" INSTALL_NEW_NAME, options->data_dir);
 	if (!e && plan->outcome->losses & ~LOSSES_IN_PLACE)
-		e = new_data_head(MAX(plan->own->head, plan->seen_revision), 0, &next_head,
-				  rebuild->problem);
+		e = new_data_head(MAX(plan->own->head, seen), 0, &next_head, rebuild->problem);
 	if (!e)
 		e = fresh_open(target, path, &identity);
 	if (!e)

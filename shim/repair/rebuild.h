@@ -67,6 +67,7 @@ struct rebuild_options {
 	size_t donor_count;
 	int64_t known_head;	   /* the exact head of the damaged database; 0: unknown */
 	const struct index *index; /* of the server that has just stopped at known_head, or NULL */
+	int64_t peer_head;	   /* new revisions begin above this one too */
 	unsigned accepted;	   /* enum rebuild_loss */
 	const char *const *given_up; /* keys with lost values, up to a NULL; may be NULL */
 	bool gives_up_all;

@@ -152,13 +152,14 @@ static void on_repair(void *context)
 	on_restart(program, "repairing the corrupt database");
 }
 
-int paired_repair(struct program *program, int status)
+int paired_repair(struct program *program, int status, const struct rebuild_options *recovery)
 {
 	bool is_wanted = atomic_load(&program->repairs);
 	const struct repair_handoff handoff = {
 		.is_requested = is_wanted,
 		.index = program->stand_in[0] ? NULL : program->last_index,
 		.head = program->last_head,
+		.recovery = recovery,
 	};
 
 	if (program->stand_in[0] && program->store_started && !is_wanted)

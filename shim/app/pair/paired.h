@@ -53,7 +53,9 @@ request_fn paired_answer_status, paired_answer_acknowledge, paired_answer_switch
 	paired_answer_promote;
 
 /* Call it when the server has stopped with this exit status.  A member whose database is corrupt
- * takes the next step of its repair, and then restarts.  Returns the new exit status. */
-int paired_repair(struct program *program, int status);
+ * takes the next step of its repair, and then restarts.  Returns the new exit status.  For
+ * `recovery`, see struct repair_handoff. */
+struct rebuild_options;
+int paired_repair(struct program *program, int status, const struct rebuild_options *recovery);
 
 #endif

@@ -85,6 +85,17 @@ static int repair_alone(struct program *program, int status)
 	return e == ERR_DAMAGED ? EXIT_DAMAGED : EXIT_FAULT;
 }
 
+static int repair_member(struct program *program, int status)
+{
+	struct rebuild_options options = {.data_dir = program->config.data_dir,
+					  .accepted = LOSSES_SERVED,
+					  .is_automatic = true,
+					  .is_confirmed = true};
+
+	sync_recovery_prepare_best_copy(&options);
+	return paired_repair(program, status, &options);
+}
+
 /* The losses are accepted after sync_recovery_prepare(), so that clients wait. */
 static int recover_pair(struct program *program)
 {
@@ -113,7 +124,7 @@ int self_repair_run(struct program *program, int status)
 	if (status == EXIT_OK && atomic_load(&program->recovers))
 		status = recover_pair(program);
 	else if (data_roles_of(program->config.data_dir).is_member)
-		status = paired_repair(program, status);
+		status = repair_member(program, status);
 	else if ((status == EXIT_DAMAGED && !program->has_bad_sync_file) ||
 		 atomic_load(&program->repairs))
 		status = repair_alone(program, status);

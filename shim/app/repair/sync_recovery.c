@@ -76,11 +76,11 @@ bool sync_recovery_is_single_site(const char *data_dir)
 	return roles.is_site && !roles.is_member;
 }
 
-/* A pair loses rows without an operator's consent only if it has no data left (lost_site.h). */
 static bool waits_for_hub(const struct sync_loss *loss)
 {
 	return loss->server.roles.is_site &&
-	       (!loss->server.roles.is_member || (loss->losses & LOSS_ROWS && !loss->is_accepted));
+	       (!loss->server.roles.is_member ||
+		(loss->losses & LOSSES_OF_ANY_KEY && !loss->is_accepted));
 }
 
 static bool may_lack(const struct sync_loss *loss, const char *prefix, const char *name)
@@ -354,7 +354,7 @@ static enum err finish(void *context, const struct rebuild *rebuild, struct conn
 	return e;
 }
 
-void sync_recovery_prepare(struct rebuild_options *options)
+static void prepare(struct rebuild_options *options, bool has_best_copy)
 {
 	static struct recovery_request request;
 	struct server_files *server = &request.server;
@@ -366,12 +366,22 @@ void sync_recovery_prepare(struct rebuild_options *options)
 	options->context = &request;
 	/* A lost file needs a repair even if its WAL has every page. */
 	options->is_confirmed |= file_bytes(server, STORE_DB_NAME) < DB_PAGE_BYTES;
-	if (server->roles.is_member)
+	if (server->roles.is_member && !has_best_copy)
 		return;
 	if (server->roles.is_site || server->roles.is_hub)
 		options->accepted |= LOSSES_OF_ANY_KEY;
 	else if (options->is_automatic)
 		options->accepted |= LOSS_RECORDS;
+}
+
+void sync_recovery_prepare(struct rebuild_options *options)
+{
+	prepare(options, false);
+}
+
+void sync_recovery_prepare_best_copy(struct rebuild_options *options)
+{
+	prepare(options, true);
 }
 
 /* --- a lost database -------------------------------------------------------------------------- */

@@ -15,6 +15,9 @@
 /* Sets `finish`, and accepts the losses from which this server can recover.  If LOSS_ROWS is
  * accepted already, clients do not wait for the hub.  The options must outlive the repair. */
 void sync_recovery_prepare(struct rebuild_options *options);
+/* The same for the member of a pair that has the best copy.  It accepts what a single server
+ * would. */
+void sync_recovery_prepare_best_copy(struct rebuild_options *options);
 
 /* Call it before the store is opened.  If the database is missing or empty, and the directory shows
  * that the server had users or was a site, it returns DAMAGED, so that a repair follows. */

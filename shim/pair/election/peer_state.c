@@ -38,6 +38,10 @@ enum err peer_state_encode(const struct peer_state_message *message, struct buff
 	out.knows_client_wait = true;
 	out.repairs_rows = true;
 	out.has_yielded = message->has_yielded;
+	out.remains_head = message->offer.remains.head;
+	out.remains_losses = message->offer.remains.losses;
+	out.known_head = message->offer.known_head;
+	out.claims_best_copy = message->offer.claims_best_copy;
 	out.integrity = message->integrity;
 	out.problems.data = (uint8_t *)(uintptr_t)message->problems.text;
 	out.problems.len = strlen(message->problems.text);
@@ -80,6 +84,9 @@ enum err peer_state_decode(struct bytes from, struct peer_state_message *ret_mes
 			.knows_client_wait = in->knows_client_wait,
 			.repairs_rows = in->repairs_rows,
 			.has_yielded = in->has_yielded,
+			.offer.remains = {in->remains_head, in->remains_losses},
+			.offer.known_head = in->known_head,
+			.offer.claims_best_copy = in->claims_best_copy,
 			.incidents = in->incidents,
 			.acknowledges = in->acknowledges,
 			.integrity = in->integrity <= INTEGRITY_VERIFIED

@@ -22,6 +22,13 @@ enum member_integrity {
 	INTEGRITY_VERIFIED, /* it passed a check that began after its peer had announced damage */
 };
 
+/* A suspended member announces this when neither its own data nor its peer's has repaired it. */
+struct repair_offer {
+	struct repair_remains remains;
+	int64_t known_head;    /* the newest revision that it is known to have had */
+	bool claims_best_copy; /* it accepts the loss as soon as the receiver is stale */
+};
+
 struct peer_state_message {
 	struct peer_state peer_state;
 	uint8_t id[PAIR_ID_BYTES];
@@ -34,6 +41,7 @@ struct peer_state_message {
 	bool knows_client_wait; /* always sent; 0.5.0 and earlier releases do not */
 	bool repairs_rows;	/* the same */
 	bool has_yielded;	/* the sender is suspended, and the receiver's data continues */
+	struct repair_offer offer;
 	struct problem_list problems; /* of the sender */
 	char refuses[200];	      /* why the sender refuses the receiver; "": it does not */
 };

@@ -43,6 +43,11 @@ bool history_encode(const struct pair_history *history, const struct election_fa
 	record.repair_can_run = history->repair.can_run;
 	record.repair_can_salvage = history->repair.can_salvage;
 	record.repair_is_compared = history->repair.is_compared;
+	record.repair_remains_head = history->repair.remains.head;
+	record.repair_remains_losses = history->repair.remains.losses;
+	record.repair_own_head = history->repair.own_head;
+	record.repair_can_accept = history->repair.can_accept;
+	record.repair_peer_head = history->repair.peer_head;
 	record.stale = facts->stale;
 	record.chosen = facts->chosen;
 	record.unreplicated = facts->unreplicated;
@@ -96,6 +101,11 @@ bool history_decode(struct bytes record, struct pair_history *ret_history,
 		.repair.can_run = in->repair_can_run,
 		.repair.can_salvage = in->repair_can_salvage,
 		.repair.is_compared = in->repair_is_compared,
+		.repair.remains.head = in->repair_remains_head,
+		.repair.remains.losses = in->repair_remains_losses,
+		.repair.own_head = in->repair_own_head,
+		.repair.can_accept = in->repair_can_accept,
+		.repair.peer_head = in->repair_peer_head,
 	};
 	facts->stale = in->stale;
 	facts->chosen = in->chosen;

@@ -26,6 +26,12 @@ enum repair_standing {
 	STANDING_PEER_CORRUPT, /* the peer may lead, but cannot send a full copy */
 };
 
+/* What a rebuild of a corrupt database would contain if its losses were accepted. */
+struct repair_remains {
+	int64_t head;	 /* 0: unknown */
+	unsigned losses; /* enum rebuild_loss */
+};
+
 /* What a repair carries across its restarts (shim/pair/repair/decision.h). */
 struct repair_notes {
 	unsigned action; /* the enum repair_action for which the process restarts */
@@ -37,6 +43,11 @@ struct repair_notes {
 	bool can_run;		/* a server has run on the corrupt database without a fault */
 	bool can_salvage;	/* ... or could, with placeholders for the lost values */
 	bool is_compared; /* before the database was set aside; release 0.5.0 does not compare */
+
+	struct repair_remains remains; /* according to the latest attempt */
+	int64_t own_head;	       /* of the remains, without the peer's rows */
+	bool can_accept;	       /* a single server would accept these losses by itself */
+	int64_t peer_head;	       /* clients may have seen this revision at the peer */
 };
 
 struct pair_history {

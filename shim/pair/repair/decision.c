@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/repair/decision.h"
 
+#include "shim/pair/election/election_step.h"
 #include "shim/pair/mistakes.h"
+#include "shim/repair/rebuild.h"
 
 #include <sys/param.h>
 
@@ -69,8 +71,9 @@ static enum repair_coverage compare_replicated(const struct election_facts *fact
 										: COVERAGE_LIKELY;
 }
 
-enum repair_coverage repair_compare(const struct election_facts *facts,
-				    const struct pair_history *history, const struct lineage *peer)
+static enum repair_coverage compare_writes(const struct election_facts *facts,
+					   const struct pair_history *history,
+					   const struct lineage *peer)
 {
 	const struct history_tip *tip = &history->tip;
 
@@ -85,6 +88,56 @@ enum repair_coverage repair_compare(const struct election_facts *facts,
 	return tip->is_exact && !facts->chosen && repair_common(facts, history, peer) >= tip->head
 		       ? COVERAGE_PROVEN
 		       : COVERAGE_LACKING;
+}
+
+enum repair_coverage repair_compare(const struct election_facts *facts,
+				    const struct pair_history *history, const struct lineage *peer)
+{
+	enum repair_coverage coverage = compare_writes(facts, history, peer);
+	int64_t common = repair_common(facts, history, peer);
+
+	if (coverage != COVERAGE_LACKING || !history->repair.can_accept ||
+	    history->tip.users_revision > peer->users_revision)
+		return coverage;
+	/* The peer's jump must pass every revision that is lost. */
+	return common >= history->repair.own_head && history->tip.head - common < JUMP_REVISIONS
+		       ? COVERAGE_REMAINS
+		       : COVERAGE_LACKING;
+}
+
+/* --- the best copy ---------------------------------------------------------------------------- */
+
+/* Destroyed rows are worse than destroyed records, and both are worse than any other loss. */
+static int severity(unsigned losses)
+{
+	return (losses & LOSS_ROWS ? 2 : 0) + (losses & LOSS_RECORDS ? 1 : 0);
+}
+
+/* Two suspended members evaluate this with the same offers, which do not change during a session,
+ * so at most one of them gets true. */
+static bool has_best_copy(const struct repair_situation *now)
+{
+	const struct repair_remains *own = &now->remains, *other = &now->peer_offer.remains;
+
+	/* If both members may have led, the heads do not show which history is newer. */
+	if (!repair_was_replicated(&now->facts) && !now->peer.stale &&
+	    (now->peer.degraded || now->peer.epoch > now->facts.epoch))
+		return false;
+	if (!other->head)
+		return now->peer_head && own->head >= now->peer_head;
+	if (own->head != other->head)
+		return own->head > other->head;
+	if (severity(own->losses) != severity(other->losses))
+		return severity(own->losses) < severity(other->losses);
+	return now->facts.epoch != now->peer.epoch ? now->facts.epoch > now->peer.epoch
+						   : now->is_first_member;
+}
+
+/* Writes that await a merge, and data that an operator has chosen, are not given up for a claim. */
+static bool must_concede(const struct repair_situation *now)
+{
+	return now->peer_offer.claims_best_copy && now->role == PAIR_WAITING && !now->facts.stale &&
+	       !now->facts.diverged && !now->facts.chosen;
 }
 
 /* --- the next step ---------------------------------------------------------------------------- */
@@ -163,7 +216,13 @@ static struct repair_decision decide_running(const struct repair_situation *now)
  * a write, or the role of a degraded leader. */
 static bool may_yield(const struct repair_situation *now)
 {
-	if (!now->peer.number || now->coverage == COVERAGE_UNKNOWN || now->peer.stale)
+	if (!now->peer.number || now->coverage == COVERAGE_UNKNOWN)
+		return false;
+	/* A peer with more data has the best copy, even if it is stale or has lost values. */
+	if (now->coverage == COVERAGE_REMAINS && now->peer_head > now->remains.head &&
+	    !may_fetch(now))
+		return true;
+	if (now->peer.stale)
 		return false;
 	if (now->accepts_loss || now->coverage == COVERAGE_CHOSEN ||
 	    (now->coverage == COVERAGE_PROVEN && !now->facts.degraded))
@@ -172,7 +231,7 @@ static bool may_yield(const struct repair_situation *now)
 	       (!may_fetch(now) || now->is_fetch_failing || now->lacks_room);
 }
 
-/* Nothing automatic is left. */
+/* Why the member waits if no loss can be accepted automatically. */
 static enum repair_step find_obstacle(const struct repair_situation *now)
 {
 	if (now->peer_integrity == INTEGRITY_DAMAGED)
@@ -184,6 +243,22 @@ static enum repair_step find_obstacle(const struct repair_situation *now)
 	if (may_yield(now))
 		return REPAIR_LIMIT_REACHED;
 	return now->peer.stale || !now->peer.epoch ? REPAIR_NO_COPY : REPAIR_PEER_BEHIND;
+}
+
+/* No copy is complete.  The member with the best one accepts the loss, but only after its peer has
+ * stored that it is stale, so that the peer cannot lead during the rebuild or after a crash. */
+static struct repair_decision decide_loss(const struct repair_situation *now, enum repair_step step)
+{
+	struct repair_decision decision = {.step = step, .offers_remains = true};
+
+	decision.claims_best_copy = now->can_accept && !(now->tried & TRIED_ACCEPT) &&
+				    now->peer.role == PAIR_WAITING && !now->has_yielded &&
+				    has_best_copy(now);
+	if (decision.claims_best_copy && now->peer.stale) {
+		decision.step = REPAIR_UNDER_WAY;
+		decision.action = ACTION_ACCEPT;
+	}
+	return decision;
 }
 
 static struct repair_decision decide_suspended(const struct repair_situation *now)
@@ -214,7 +289,7 @@ static struct repair_decision decide_suspended(const struct repair_situation *no
 	if (may_salvage && (!peer_leads || now->peer_integrity == INTEGRITY_DAMAGED) &&
 	    obstacle != REPAIR_UNDER_WAY)
 		return proceed(ACTION_SALVAGE);
-	return wait_for(obstacle);
+	return decide_loss(now, obstacle);
 }
 
 /* The peer may have changed since the database was set aside, so it is judged again. */
@@ -255,6 +330,8 @@ struct repair_decision repair_decide(const struct repair_situation *situation)
 		decision = wait_for(situation->peer.number ? REPAIR_UNDER_WAY : REPAIR_PEER_AWAY);
 		break;
 	}
+	if (must_concede(situation))
+		decision.action = ACTION_YIELD;
 	/* A restart would interrupt the transfer from which the peer repairs itself. */
 	if (decision.action >= ACTION_REBUILD && situation->is_donating)
 		decision.action = ACTION_NONE;

@@ -11,6 +11,7 @@
 enum repair_coverage {
 	COVERAGE_UNKNOWN, /* the peer has not described its history */
 	COVERAGE_LACKING, /* it lacks acknowledged writes, or nothing proves that it has them */
+	COVERAGE_REMAINS, /* it may lack them, but has everything that is left of this database */
 	COVERAGE_LIKELY,  /* it lacks an acknowledged write only if it was restored unnoticed */
 	COVERAGE_CHOSEN,  /* an operator has chosen its data */
 	COVERAGE_PROVEN,
@@ -24,6 +25,7 @@ enum repair_attempt {
 	TRIED_DAMAGED_DONOR = 1 << 2,
 	TRIED_INTACT_DONOR = 1 << 3,
 	TRIED_SUSPEND = 1 << 4,
+	TRIED_ACCEPT = 1 << 5,
 };
 
 enum repair_phase {
@@ -37,10 +39,13 @@ enum repair_phase {
 struct repair_situation {
 	enum repair_phase phase;
 	enum pair_role role;
+	bool is_first_member;
 	struct election_facts facts;
 	unsigned tried;	    /* enum repair_attempt */
 	bool is_repairable; /* see struct verifier_state */
 	bool can_salvage;   /* see struct repair_notes */
+	bool can_accept;    /* the same, like the next */
+	struct repair_remains remains;
 	bool lacks_room;
 	bool is_at_limit; /* REPAIRS_MAX databases were set aside */
 	bool has_waited;  /* long enough for a peer that is starting too */
@@ -54,6 +59,8 @@ struct repair_situation {
 	enum member_integrity peer_integrity;
 	bool is_peer_old; /* release 0.5.0 or earlier: it sends no donor and ignores a yield */
 	enum repair_coverage coverage;
+	int64_t peer_head; /* of the peer's data; 0: it has sent no lineage */
+	struct repair_offer peer_offer;
 };
 
 enum repair_action {
@@ -68,6 +75,7 @@ enum repair_action {
 	ACTION_USE_DONOR, /* rebuild with the peer's rows */
 	ACTION_SALVAGE,	  /* serve what is intact, with placeholders for lost values */
 	ACTION_SET_ASIDE, /* give up the database, and take a copy */
+	ACTION_ACCEPT,	  /* accept the loss as a single server would, and lead */
 };
 
 /* For the status. */
@@ -88,6 +96,7 @@ enum repair_step {
 struct repair_decision {
 	enum repair_step step;
 	enum repair_action action;
+	bool offers_remains, claims_best_copy; /* see struct repair_offer */
 };
 
 struct repair_decision repair_decide(const struct repair_situation *situation);

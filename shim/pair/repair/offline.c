@@ -29,7 +29,7 @@ struct member_repair {
 	unsigned accepted;	/* by an automatic repair */
 	struct history_tip tip; /* as the corrupt database shows it */
 	bool is_lossless;	/* the rebuild has failed although it found nothing wrong */
-	const struct rebuild_options *manual;
+	const struct rebuild_options *given; /* for a repair that accepts a loss */
 	uint64_t chosen_id; /* the new cluster ID, if the member is to lead despite a loss */
 };
 
@@ -157,7 +157,7 @@ static void note_tip(struct member_repair *repair)
 	history->tip = tip;
 }
 
-/* --- repairs by an operator ------------------------------------------------------------------- */
+/* --- repairs that accept a loss --------------------------------------------------------------- */
 
 static bool has_best_copy(const struct member_record *member)
 {
@@ -181,13 +181,13 @@ static enum err check_peer_can_copy(const struct member_record *member, char *pr
 
 /* The terms would claim rows that are lost.  Without them, the peer saves its own database to a
  * file before it takes this one. */
-static enum err finish_manual(void *context, const struct rebuild *rebuild, struct conn *target,
-			      const struct rebuild_outcome *outcome, char problem[PROBLEM_BYTES])
+static enum err finish_with_loss(void *context, const struct rebuild *rebuild, struct conn *target,
+				 const struct rebuild_outcome *outcome, char problem[PROBLEM_BYTES])
 {
 	struct member_repair *repair = context;
-	const struct rebuild_options *manual = repair->manual;
-	enum err e = manual->finish
-			     ? manual->finish(manual->context, rebuild, target, outcome, problem)
+	const struct rebuild_options *given = repair->given;
+	enum err e = given->finish
+			     ? given->finish(given->context, rebuild, target, outcome, problem)
 			     : ERR_OK;
 	sqlite3_stmt *stmt;
 	int64_t id = 0;
@@ -201,21 +201,49 @@ static enum err finish_manual(void *context, const struct rebuild *rebuild, stru
 	if (!e)
 		e = conn_setting_get(target, SETTING_CLUSTER_ID, 0, &id);
 	repair->chosen_id = (uint64_t)id;
-	if (e || manual->is_dry_run)
+	if (e || given->is_dry_run)
 		return e;
 	/* A crash may follow the installation.  Until then, no database has this new ID. */
 	repair->state.member.history.chosen_id = repair->chosen_id;
 	return pair_state_write(&repair->state, problem);
 }
 
+static enum err rebuild_with_loss(struct member_repair *repair, struct check_report *report,
+				  struct rebuild_outcome *ret_outcome, char *problem)
+{
+	struct pair_history *history = &repair->state.member.history;
+	struct rebuild_options own = *repair->given;
+	struct rebuild_donor donors[2];
+	char path[PATH_MAX];
+	enum err e;
+
+	assert(own.donor_count <= 1);
+	if (own.donor_count)
+		donors[0] = own.donors[0];
+	donors[own.donor_count] = peer_donor(repair, path);
+	own.donor_count += user_path_may_exist(path);
+	own.donors = donors;
+	own.known_head = known_head(repair);
+	own.peer_head = history->repair.peer_head;
+	own.finish = finish_with_loss;
+	own.context = repair;
+	e = rebuild_database(&own, report, ret_outcome, problem);
+	if (e || !ret_outcome->kept[0])
+		return e;
+	keep_rights(repair);
+	history->repair = (struct repair_notes){.standing = history->repair.standing};
+	if (ret_outcome->losses & ~(unsigned)LOSSES_IN_PLACE) {
+		history->chosen_id = repair->chosen_id;
+		repair->state.member.left_at = 0;
+	}
+	return pair_state_write(&repair->state, problem);
+}
+
 enum err repair_rebuild(const struct rebuild_options *options, struct check_report *report,
 			struct rebuild_outcome *ret_outcome, char problem[PROBLEM_BYTES])
 {
-	struct member_repair repair = {.data_dir = options->data_dir, .manual = options};
-	struct pair_history *history = &repair.state.member.history;
-	struct rebuild_options own = *options;
-	char path[PATH_MAX], why[PROBLEM_BYTES] = "";
-	struct rebuild_donor donors[2];
+	struct member_repair repair = {.data_dir = options->data_dir, .given = options};
+	char why[PROBLEM_BYTES] = "";
 	enum err e = open_member(&repair, why);
 
 	/* Without the state, the repair would ignore the donor and the newest known revision. */
@@ -224,25 +252,7 @@ enum err repair_rebuild(const struct rebuild_options *options, struct check_repo
 				   why[0] ? why : "out of memory");
 	if (e)
 		return rebuild_database(options, report, ret_outcome, problem);
-	assert(options->donor_count <= 1);
-	if (options->donor_count)
-		donors[0] = options->donors[0];
-	donors[own.donor_count] = peer_donor(&repair, path);
-	own.donor_count += user_path_may_exist(path);
-	own.donors = donors;
-	own.known_head = known_head(&repair);
-	own.finish = finish_manual;
-	own.context = &repair;
-	e = rebuild_database(&own, report, ret_outcome, problem);
-	if (!e && ret_outcome->kept[0]) {
-		keep_rights(&repair);
-		history->repair = (struct repair_notes){.standing = history->repair.standing};
-		if (ret_outcome->losses & ~(unsigned)LOSSES_IN_PLACE) {
-			history->chosen_id = repair.chosen_id;
-			repair.state.member.left_at = 0;
-		}
-		e = pair_state_write(&repair.state, problem);
-	}
+	e = rebuild_with_loss(&repair, report, ret_outcome, problem);
 	pair_state_close(&repair.state);
 	return e;
 }
@@ -283,6 +293,20 @@ static enum err try_rebuild(struct member_repair *repair, enum repair_action act
 	return e;
 }
 
+static void note_remains(struct member_repair *repair, enum repair_action action,
+			 const struct rebuild_outcome *outcome)
+{
+	const struct rebuild_options *recovery = repair->handoff.recovery;
+	struct repair_notes *notes = &repair->state.member.history.repair;
+
+	notes->remains = (struct repair_remains){repair->tip.head, outcome->losses};
+	if (action != ACTION_USE_DONOR)
+		notes->own_head = repair->tip.head;
+	notes->can_accept = recovery && notes->remains.head && notes->own_head &&
+			    outcome->losses & ~(unsigned)LOSSES_IN_PLACE &&
+			    !(outcome->losses & ~recovery->accepted);
+}
+
 static void rebuild_or_suspend(struct member_repair *repair, enum repair_action action)
 {
 	struct repair_notes *notes = &repair->state.member.history.repair;
@@ -308,12 +332,35 @@ static void rebuild_or_suspend(struct member_repair *repair, enum repair_action 
 	}
 	repair->is_lossless = e == ERR_DAMAGED && !outcome.losses && !outcome.corrected_pages;
 	note_tip(repair);
+	note_remains(repair, action, &outcome);
 	notes->can_salvage = notes->can_run ||
 			     (outcome.losses && !(outcome.losses & ~(unsigned)LOSSES_IN_PLACE));
 	notes->is_suspended = action != ACTION_SALVAGE || !notes->can_run;
 	log_warn("pair: cannot rebuild the corrupt database yet. Run `kedge pair status` for the"
 		 " next step, whatever other lines about this database advise",
 		 LOG_STRING("why", problem));
+}
+
+/* The peer is stale, and its copy is no better. */
+static void accept_or_suspend(struct member_repair *repair)
+{
+	struct repair_notes *notes = &repair->state.member.history.repair;
+	char problem[PROBLEM_BYTES] = "";
+	struct rebuild_outcome outcome;
+
+	notes->tried |= TRIED_ACCEPT;
+	notes->standing = STANDING_BEST_COPY;
+	repair->given = repair->handoff.recovery;
+	notes->is_suspended =
+		rebuild_with_loss(repair, &(struct check_report){0}, &outcome, problem);
+	if (notes->is_suspended)
+		log_error("pair: cannot continue with the remaining data automatically. Run `kedge"
+			  " pair status` for the next step",
+			  LOG_STRING("why", problem));
+	else
+		log_warn("pair: neither member has all data, so the pair continues with this"
+			 " member's copy; see `kedge status`",
+			 LOG_STRING("kept", outcome.kept));
 }
 
 static enum err set_aside(struct member_repair *repair, char *problem)
@@ -342,7 +389,10 @@ static enum err run_action(struct member_repair *repair, char *problem)
 		return set_aside(repair, problem);
 	if (!is_requested)
 		*notes = (struct repair_notes){.is_compared = notes->is_compared};
-	rebuild_or_suspend(repair, action);
+	if (action == ACTION_ACCEPT)
+		accept_or_suspend(repair);
+	else
+		rebuild_or_suspend(repair, action);
 	if (!is_requested && notes->is_suspended && repair->is_lossless &&
 	    !store_check(repair->data_dir, &(struct check_report){0}, problem))
 		return problem_say(problem, ERR_DAMAGED, "no checksum of the database is wrong");

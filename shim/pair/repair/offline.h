@@ -13,6 +13,9 @@ struct repair_handoff {
 	bool is_requested;	   /* by the hook on_repair() */
 	const struct index *index; /* see struct rebuild_options; may be NULL */
 	int64_t head;		   /* of that index */
+	/* For ACTION_ACCEPT: the options with which a single server would repair itself.  With
+	 * NULL, the member accepts no such loss. */
+	const struct rebuild_options *recovery;
 };
 
 /* Executes the action that the member has requested (decision.h), or else handles the corruption

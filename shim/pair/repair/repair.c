@@ -62,10 +62,13 @@ static struct repair_situation observe(const struct pair_repair *repair,
 	struct repair_situation now = {
 		.phase = find_phase(core, verified->is_confirmed),
 		.role = core->election.role,
+		.is_first_member = !core->election.member,
 		.facts = core->election.facts,
 		.tried = notes->tried,
 		.is_repairable = verified->is_repairable,
 		.can_salvage = notes->can_salvage,
+		.can_accept = notes->can_accept,
+		.remains = notes->remains,
 		.has_waited = repair->ticks >= PEER_WAIT_TICKS,
 		.has_yielded = repair->has_yielded,
 		.has_donor = repair->donor.is_complete,
@@ -75,6 +78,8 @@ static struct repair_situation observe(const struct pair_repair *repair,
 		.peer = core->election.other,
 		.peer_integrity = repair->peer,
 		.is_peer_old = repair->is_peer_old,
+		.peer_head = peer_lineage(core) ? peer_lineage(core)->head : 0,
+		.peer_offer = repair->peer_offer,
 	};
 
 	now.facts.peer_restored |= core->election.saw_restored_peer;
@@ -122,15 +127,30 @@ static void announce_integrity(struct pair_repair *repair, enum repair_phase pha
 	repair->own = own;
 }
 
+static void announce_offer(struct pair_repair *repair, const struct repair_decision *decision)
+{
+	const struct pair_history *history = &repair->core->state.member.history;
+	struct repair_offer offer = {0};
+
+	if (decision->offers_remains)
+		offer = (struct repair_offer){history->repair.remains, history->tip.head,
+					      decision->claims_best_copy};
+	repair->core->election.must_announce |=
+		offer.remains.head != repair->offer.remains.head ||
+		offer.claims_best_copy != repair->offer.claims_best_copy;
+	repair->offer = offer;
+}
+
 /* --- acting ----------------------------------------------------------------------------------- */
 
 static void yield(struct pair_repair *repair, enum repair_coverage coverage)
 {
-	log_info("pair: the database is corrupt, so the pair continues with the peer's data");
+	log_info("pair: this member's database is corrupt or lacks writes, so the pair continues"
+		 " with the peer's data");
 	election_give_way(&repair->core->election, coverage != COVERAGE_PROVEN);
 	if (coverage != COVERAGE_PROVEN)
 		repair->core->state.member.history.incidents |= INCIDENT_WRITES_MISSING;
-	repair->has_yielded = core_write_facts(repair->core);
+	repair->has_yielded = core_write_facts(repair->core) && repair->core->is_suspended;
 }
 
 static void fetch(struct pair_repair *repair)
@@ -156,7 +176,11 @@ static void restart(struct pair_repair *repair, enum repair_action action,
 	struct pair_history *history = &core->state.member.history;
 
 	history->repair.action = action;
-	history->repair.common = repair->fetched_common;
+	if (action == ACTION_ACCEPT) /* it uses the donor that an earlier process has fetched */
+		history->repair.peer_head =
+			MAX(core->election.other.head, repair->peer_offer.known_head);
+	else
+		history->repair.common = repair->fetched_common;
 	if (!core->is_suspended) {
 		history->repair.can_run = true;
 		history->repair.tried &= ~(unsigned)TRIED_SALVAGE;
@@ -237,6 +261,7 @@ static void update(struct pair_repair *repair)
 	note_common(repair);
 	decision = repair_decide(&now);
 	note_standing(core, decision.step, now.peer_integrity);
+	announce_offer(repair, &decision);
 	act(repair, decision.action, now.coverage);
 	pthread_mutex_lock(&core->lock);
 	core->status.repair = decision.step;
@@ -272,6 +297,7 @@ void repair_receive(struct pair_repair *repair, const struct peer_state_message 
 	note_peer_claim(repair, message);
 	repair->peer = message ? message->integrity : INTEGRITY_UNKNOWN;
 	repair->is_peer_old = message && !message->repairs_rows;
+	repair->peer_offer = message ? message->offer : (struct repair_offer){0};
 	if (!message) {
 		repair->has_yielded = false;
 		repair->common = 0;

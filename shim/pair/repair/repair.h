@@ -33,6 +33,7 @@ struct pair_repair {
 	bool is_peer_old;
 	int64_t awaits_peer_until_ns;
 	bool has_yielded;
+	struct repair_offer offer, peer_offer;
 	int64_t common; /* the histories are identical up to this revision */
 };
 

@@ -215,6 +215,140 @@ def site_loses_both_databases(site, how):
         ledger.check(hub, TWIN)
 
 
+def lose_writes(member, how):
+    """`how` is a kind of loss and a number of writes. The WAL index reveals a "cut", only kedge.seen reveals a
+    "rollback", and nothing reveals a "silent" loss. "rows" is a cut that also destroys an older row, and a "hole"
+    destroys only the first of the writes."""
+    kind, count = how.split("-")
+    wal = member.directory / "kedge.db-wal"
+    offset = wal.read_bytes().find(f"value-{25 - int(count)}-".encode())
+    require("the writes are in the WAL", offset > 0)
+    if kind == "hole":
+        wal.write_bytes(wal.read_bytes()[:offset] + bytes(8192) + wal.read_bytes()[offset + 8192:])
+    else:
+        os.truncate(wal, offset)
+    if kind in ("rollback", "silent"):
+        (member.directory / "kedge.db-shm").unlink()
+    if kind == "silent":
+        (member.directory / "kedge.seen").unlink()
+    if kind == "rows":
+        damage(member, IN_KEY)
+
+
+def cut_power(site, first, second, hub=None):
+    """Both members lose some of the last 5 of 25 writes. Returns all writes, and the newest revision."""
+    a, b, ledger = create(site, witness=True, hub=hub)
+    site.stop()  # moves the older writes from the WAL into the file
+    site.start()
+    site.lead(a)
+    ledger.write(a, 5)
+    revision = a.revision()
+    if hub:
+        ledger.check(hub, TWIN)
+    site.crash()
+    lose_writes(a, first)
+    lose_writes(b, second)
+    return ledger, revision
+
+
+def continues_after_loss(site, ledger, revision, lost):
+    """`lost` is the number of writes that no copy has."""
+    for number in range(25 - lost, 25):
+        del ledger.entries[f"key-{number}"]
+    for member in site.a, site.b:
+        ledger.check(member)
+    leader, follower = site.in_sync()
+    require("no revision is used again", leader.revision() > revision)
+    eventually("the loss is reported", lambda: "kedge.loss" in json.dumps(status(leader)) or
+               "writes-missing" in leader.conditions())
+    follower.put(PREFIX + "later", "new")
+
+
+def both_lose_writes(site, first, second):
+    ledger, revision = cut_power(site, first, second)
+    site.a.start()
+    site.b.start()
+    continues_after_loss(site, ledger, revision, min(int(how[-1]) for how in (first, second)))
+    for member, how in (site.a, first), (site.b, second):
+        require("a corrupt database is kept", kept(member) or not how.startswith(("cut", "rows")))
+
+
+def site_loses_writes(site, first, second):
+    hub = start_hub(site)
+    ledger, revision = cut_power(site, first, second, hub)
+    hub.stop()
+    site.witness.stop()
+    site.a.start()
+    site.b.start()
+    eventually("a member leads without the hub", lambda: {site.a.role(), site.b.role()} & {"leads", "leads alone"})
+    if first.startswith("rows"):
+        require("no incomplete cluster is served", not any(
+            happens(lambda: values(member, PREFIX) is not None, 1) for member in site.in_sync()))
+    hub.start()
+    if first.startswith("hole"):  # the placeholder of a lost value prevents a copy until it is compacted
+        ledger.check(site.a)
+        site.a.call("kv/compaction", revision=site.a.revision(), physical=True)
+    continues_after_loss(site, ledger, revision, 0)
+    ledger.entries["later"] = "new"
+    ledger.check(hub, TWIN)
+
+
+def loss_waits_for_the_peer(site):
+    """The member that starts first has the worse copy."""
+    ledger, revision = cut_power(site, "cut-3", "cut-1")
+    site.a.start()
+    eventually("the member misses its peer", lambda: "Start the other member" in advice(site.a))
+    require("it accepts no loss", not happens(lambda: kept(site.a) or site.a.role() != "waits", 8))
+    site.b.start()
+    continues_after_loss(site, ledger, revision, 1)
+
+
+def loss_meets_a_leader(site):
+    """The member that cannot notice its loss starts first, and wins the vote."""
+    ledger, _ = cut_power(site, "cut-2", "silent-1")
+    site.b.start()
+    eventually("the member leads", lambda: site.b.role() == "leads alone")
+    del ledger.entries["key-24"]
+    site.b.put(IN_KEY, "new")
+    ledger.entries["key-7"] = "new"
+    site.a.start()
+    ledger.check(site.a)
+    site.reports("writes-missing")
+
+
+def power_fails_during_the_recovery(site, step):
+    """Both members are killed as soon as one of them has logged the step."""
+    ledger, revision = cut_power(site, "cut-1", "cut-2")
+    text = {"fetch": "fetching the other member", "concede": "continues with the peer's data",
+            "accept": "continues with this member's copy", "aside": "moved the corrupt database aside"}[step]
+    site.a.start()
+    site.b.start()
+    deadline = time.monotonic() + 120
+    while text not in site.a.log.read_text() + site.b.log.read_text():
+        require("the recovery reaches the step", time.monotonic() < deadline)
+        time.sleep(0.002)
+    site.crash()
+    site.b.start()
+    require("the worse copy does not lead", not happens(lambda: site.b.role() == "leads alone", 4))
+    site.a.start()
+    continues_after_loss(site, ledger, revision, 1)
+
+
+def loss_with_an_old_peer(site):
+    """Release 0.6.0 does not describe what is left of its database, so an operator decides."""
+    program = old_program()
+    ledger, revision = cut_power(site, "cut-1", "cut-1")
+    site.b.program = program
+    site.a.start()
+    site.b.start()
+    eventually("the member asks for an operator", lambda: "Then start both" in advice(site.a))
+    require("it accepts no loss", not happens(lambda: kept(site.a), 3))
+    site.b.stop()
+    site.b.program = KEDGE
+    site.b.start()
+    continues_after_loss(site, ledger, revision, 1)
+
+
 def rebuild_keeps_the_right_to_lead(site):
     a, b, ledger = create(site)
     a.must("snapshot", "save", site.directory / "snapshot")
@@ -568,12 +702,20 @@ SCENARIOS = """member_repairs_itself:leader:witness site_repairs_itself single_s
     lost_revisions_are_skipped clone_is_acknowledged advice_after_replacement:witness advice_after_replacement:none
     export_keeps_the_target rotation_ignores_the_clock first_pages_are_lost:3
     site_loses_both_databases:unattended key_is_given_up_while_the_peer_runs:leader:stays
-    repair_points_to_the_peer:key repair_points_to_the_peer:value""".split()
+    repair_points_to_the_peer:key repair_points_to_the_peer:value both_lose_writes:cut-2:cut-1
+    both_lose_writes:rollback-2:rollback-1 site_loses_writes:cut-1:cut-1""".split()
 LONG = """no_copy_is_intact:value:stop alone_with_a_lost_value member_repairs_itself:follower:witness
     member_repairs_itself:leader:none both_corrupt:value only_copy_is_corrupt:acknowledge peer_has_an_old_release
     running_leader_loses_its_wal hub_is_a_pair promoted_member_overwrites_a_lost_value first_pages_are_lost:0
     site_loses_both_databases:promote site_loses_both_databases:restore peer_waits_for_a_rebuild
     key_is_given_up_while_the_peer_runs:follower:stays key_is_given_up_while_the_peer_runs:leader:dies
-    repair_by_root_is_killed read_fails_once:kedge.db:2 read_fails_once:kedge.db-wal:1""".split()
+    repair_by_root_is_killed read_fails_once:kedge.db:2 read_fails_once:kedge.db-wal:1
+    both_lose_writes:cut-1:cut-2 both_lose_writes:cut-1:rollback-2 both_lose_writes:cut-2:rollback-1
+    both_lose_writes:rollback-1:cut-1 both_lose_writes:cut-1:silent-3 both_lose_writes:cut-3:silent-1
+    both_lose_writes:rows-1:cut-1 site_loses_writes:rows-1:rows-1 site_loses_writes:rollback-1:rollback-1
+    site_loses_writes:hole-3:cut-4
+    loss_waits_for_the_peer loss_meets_a_leader loss_with_an_old_peer power_fails_during_the_recovery:fetch
+    power_fails_during_the_recovery:concede power_fails_during_the_recovery:accept
+    power_fails_during_the_recovery:aside""".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SCENARIOS))

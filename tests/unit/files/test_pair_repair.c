@@ -29,6 +29,7 @@ static char image[MIB]; /* of the intact database */
 static size_t image_size;
 static struct seen source_seen;
 static bool has_room;
+static struct rebuild_options recovery;
 static struct statvfs disk_facts; /* without blocks, the size of the disk is unknown */
 
 /* A test edits this copy of pair/state before a repair, and examines it afterwards. */
@@ -116,6 +117,8 @@ static void begin(const char *value)
 					.history.cluster_id = source_seen.cluster_id};
 	pair_state_disk(".", member.disk);
 	has_room = true;
+	recovery = (struct rebuild_options){
+		.data_dir = ".", .accepted = LOSSES_SERVED, .is_automatic = true};
 	disk_facts = (struct statvfs){0};
 }
 
@@ -145,7 +148,8 @@ static bool owns_file(void)
 /* ACTION_NONE stands for a server that corruption has stopped. */
 static bool repair(enum repair_action action)
 {
-	const struct repair_handoff handoff = {.is_requested = action != ACTION_NONE};
+	const struct repair_handoff handoff = {.is_requested = action != ACTION_NONE,
+					       .recovery = &recovery};
 	bool restarts;
 
 	notes->action = action;
@@ -158,7 +162,7 @@ static bool repair(enum repair_action action)
 
 static bool repair_with_failure(enum repair_action action)
 {
-	const struct repair_handoff handoff = {.is_requested = true};
+	const struct repair_handoff handoff = {.is_requested = true, .recovery = &recovery};
 	bool restarts;
 
 	notes->action = action;
@@ -459,6 +463,54 @@ static void test_a_refusal_by_the_caller_keeps_the_best_copy_unchanged(void **st
 	assert_true(!member.history.chosen_id && contains("kedge.db", FLIPPED));
 }
 
+static void test_only_a_loss_that_a_single_server_accepts_is_offered(void **state)
+{
+	(void)state;
+	begin(FLIPPED);
+	set_seen(HEAD + 2);
+	assert_true(repair(ACTION_NONE) && notes->is_suspended && notes->can_accept);
+	assert_true(notes->remains.head == HEAD && notes->own_head == HEAD);
+	assert_int_equal(notes->remains.losses, LOSS_TAIL);
+	recovery.accepted = LOSSES_IN_PLACE;
+	assert_true(repair(ACTION_REBUILD) && !notes->can_accept);
+	assert_true(repair(ACTION_ACCEPT) && notes->is_suspended && notes->tried & TRIED_ACCEPT);
+	assert_true(!is_chosen() && contains("kedge.db", FLIPPED));
+	begin(DESTROYED); /* A salvage needs no new revisions. */
+	assert_true(repair(ACTION_NONE) && !notes->can_accept);
+}
+
+static void test_an_accepted_loss_passes_the_revisions_of_the_peer(void **state)
+{
+	const int64_t peer_head = INT64_C(5000000000);
+	struct conn conn = {0};
+	int64_t head = 0;
+
+	(void)state;
+	begin(FLIPPED);
+	set_seen(HEAD + 2);
+	notes->peer_head = peer_head;
+	assert_true(repair(ACTION_ACCEPT) && !notes->is_suspended && is_chosen());
+	assert_false(conn_open(&conn, "kedge.db", CONN_READ, true));
+	assert_false(conn_setting_get(&conn, SETTING_HEAD, 0, &head));
+	conn_close(&conn);
+	assert_true(head > peer_head);
+}
+
+static void test_an_interrupted_acceptance_keeps_the_database_or_leads(void **state)
+{
+	(void)state;
+	for (failing_start(FAIL_FILES | FAIL_FOREVER); failing_next();) {
+		begin(FLIPPED);
+		set_seen(HEAD + 2);
+		repair_with_failure(ACTION_ACCEPT);
+		if (install_was_interrupted("."))
+			assert_int_equal(install_replace(".", problem), ERR_OK);
+		if (!contains("kedge.db", FLIPPED))
+			assert_true(is_chosen() &&
+				    contains("kedge.db.corrupt-1/kedge.db", FLIPPED));
+	}
+}
+
 static void test_a_manual_repair_uses_both_the_snapshot_and_the_peer(void **state)
 {
 	const struct rebuild_donor snapshot = {.path = "snapshot", .is_required = true};
@@ -537,6 +589,9 @@ int main(void)
 		failing_test(test_a_lost_value_changes_no_rights_and_a_dry_run_nothing),
 		failing_test(test_a_dry_run_does_not_choose_the_member_to_lead),
 		failing_test(test_a_refusal_by_the_caller_keeps_the_best_copy_unchanged),
+		failing_test(test_only_a_loss_that_a_single_server_accepts_is_offered),
+		failing_test(test_an_accepted_loss_passes_the_revisions_of_the_peer),
+		failing_test(test_an_interrupted_acceptance_keeps_the_database_or_leads),
 		failing_test(test_a_manual_repair_uses_both_the_snapshot_and_the_peer),
 		failing_test(test_a_rebuild_needs_a_writable_disk_with_space_for_a_copy),
 		failing_test(test_a_failed_recovery_leaves_the_member_empty),

@@ -2,6 +2,9 @@
 /* test_repair_decision.c - tables of the states of a corrupt member, and what it does in each. */
 #include "shim/pair/repair/decision.h"
 
+#include "shim/pair/election/election_step.h"
+#include "shim/repair/rebuild.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,6 +22,10 @@
 #define YIELDED .has_yielded = true
 #define ALONE .facts.degraded = true
 #define OLD .is_peer_old = true
+#define LEFT(revision) .can_accept = true, .remains = {(revision), LOSS_TAIL}
+#define OFFER(revision) PEER(DAMAGED), .peer_offer.remains = {(revision), LOSS_TAIL}
+#define CONCEDED .peer.stale = true
+#define CLAIMED .peer_offer.claims_best_copy = true
 #define DONORS (TRIED_DAMAGED_DONOR | TRIED_INTACT_DONOR)
 #define ROW(step, action, ...) {__LINE__, REPAIR_##step, ACTION_##action, {__VA_ARGS__}}
 
@@ -108,6 +115,42 @@ static const struct decision_case {
 	ROW(NO_COPY, NONE, SUSPENDED(DONORS), .peer.number = 1,
 	    .peer_integrity = INTEGRITY_VERIFIED, HAS(LACKING)),
 
+	/* The best copy accepts the loss, after the peer has described its data and is stale. */
+	ROW(UNDER_WAY, ACCEPT, SUSPENDED(DONORS), LEFT(9), OFFER(8), CONCEDED),
+	ROW(UNDER_WAY, ACCEPT, SUSPENDED(DONORS), LEFT(9), PEER(VERIFIED), HAS(REMAINS),
+	    .peer_head = 9, CONCEDED),
+	ROW(NO_COPY, NONE, SUSPENDED(DONORS), LEFT(9), OFFER(8)),
+	ROW(NO_COPY, NONE, SUSPENDED(DONORS), LEFT(9), OFFER(10), CONCEDED),
+	ROW(NO_COPY, NONE, SUSPENDED(DONORS), LEFT(9), PEER(DAMAGED), CONCEDED),
+	ROW(NO_COPY, NONE, SUSPENDED(DONORS), LEFT(9), PEER(VERIFIED), HAS(LACKING),
+	    .peer_head = 10, CONCEDED),
+	ROW(NO_COPY, NONE, SUSPENDED(DONORS), .remains.head = 9, OFFER(8), CONCEDED),
+	ROW(NO_COPY, NONE, SUSPENDED(DONORS | TRIED_ACCEPT), LEFT(9), OFFER(8), CONCEDED),
+	ROW(NO_COPY, NONE, SUSPENDED(DONORS), LEFT(9), OFFER(8), CONCEDED, YIELDED),
+	ROW(NO_COPY, NONE, SUSPENDED(DONORS), LEFT(9), OFFER(8), CONCEDED,
+	    .peer.role = PAIR_CATCHING_UP),
+	ROW(UNDER_WAY, FETCH, SUSPENDED(0), LEFT(9), OFFER(8), CONCEDED),
+	ROW(UNDER_WAY, NONE, SUSPENDED(DONORS), LEFT(9), OFFER(8), CONCEDED, .is_donating = true),
+	ROW(PEER_AWAY, NONE, SUSPENDED(DONORS), LEFT(9), ALONE, .has_waited = true),
+
+	/* A waiting member concedes to a claim, whether or not its database is corrupt. */
+	ROW(NO_COPY, YIELD, SUSPENDED(DONORS), LEFT(8), OFFER(9), CLAIMED),
+	ROW(NONE, YIELD, .phase = PHASE_SOUND, OFFER(9), CLAIMED),
+	ROW(NONE, NONE, .phase = PHASE_SOUND, OFFER(9), CLAIMED, .role = PAIR_DEGRADED),
+	ROW(NONE, NONE, .phase = PHASE_SOUND, OFFER(9), CLAIMED, .facts.stale = true),
+	ROW(NONE, NONE, .phase = PHASE_SOUND, OFFER(9), CLAIMED, .facts.diverged = true),
+	ROW(NONE, NONE, .phase = PHASE_SOUND, OFFER(9), CLAIMED, .facts.chosen = true),
+
+	/* A peer that has everything that is left continues. */
+	ROW(UNDER_WAY, FETCH, SUSPENDED(0), LEFT(9), LEADER(VERIFIED), HAS(REMAINS),
+	    .peer_head = 10),
+	ROW(UNDER_WAY, SET_ASIDE, SUSPENDED(DONORS), LEFT(9), LEADER(VERIFIED), HAS(REMAINS),
+	    YIELDED),
+	ROW(UNDER_WAY, YIELD, SUSPENDED(DONORS), LEFT(9), PEER(VERIFIED), HAS(REMAINS),
+	    .peer_head = 10, .peer.stale = true),
+	ROW(UNDER_WAY, YIELD, SUSPENDED(DONORS), LEFT(9), PEER(DAMAGED), HAS(REMAINS),
+	    .peer_head = 10),
+
 	/* The peer is judged again before the copy. */
 	ROW(UNDER_WAY, NONE, EMPTY, LEADER(VERIFIED)),
 	ROW(PEER_AWAY, STAY_OUT, EMPTY),
@@ -131,6 +174,57 @@ static void each_state_leads_to_its_step_and_action(void **state)
 	}
 }
 
+/* --- two suspended members -------------------------------------------------------------------- */
+
+#define LOSERS (2 * 3 * 2 * 2)
+
+static struct repair_situation loser(unsigned number)
+{
+	static const unsigned losses[] = {LOSS_OUTDATED, LOSS_RECORDS, LOSS_ROWS};
+
+	return (struct repair_situation){
+		SUSPENDED(DONORS),
+		.can_accept = true,
+		.remains = {10 + number % 2, losses[number / 2 % 3]},
+		.facts = {.epoch = 1 + number / 6 % 2, .degraded = number / 12},
+	};
+}
+
+static bool claims(struct repair_situation own, const struct repair_situation *peer, bool is_first)
+{
+	struct repair_decision decision;
+
+	own.is_first_member = is_first;
+	own.peer = (struct peer_state){
+		.number = 1, .epoch = peer->facts.epoch, .degraded = peer->facts.degraded};
+	own.peer_integrity = INTEGRITY_DAMAGED;
+	own.peer_offer.remains = peer->remains;
+	decision = repair_decide(&own);
+	assert_true(decision.offers_remains && decision.action == ACTION_NONE);
+	return decision.claims_best_copy;
+}
+
+static void only_the_member_with_the_best_copy_claims_it(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < LOSERS * LOSERS; i++) {
+		const struct repair_situation a = loser(i / LOSERS), b = loser(i % LOSERS);
+		int count = claims(a, &b, true) + claims(b, &a, false);
+		const struct repair_situation *best = claims(a, &b, true) ? &a : &b;
+		const struct repair_situation *other = best == &a ? &b : &a;
+
+		if (a.facts.degraded == b.facts.degraded)
+			assert_int_equal(count, !a.facts.degraded);
+		if (!count)
+			continue;
+		assert_true(count == 1 && best->remains.head >= other->remains.head);
+		assert_false(best->facts.degraded && best->facts.epoch < other->facts.epoch);
+		if (a.remains.head == b.remains.head && a.remains.losses != b.remains.losses)
+			assert_true(other->remains.losses == LOSS_ROWS ||
+				    best->remains.losses == LOSS_OUTDATED);
+	}
+}
+
 /* --- the comparison --------------------------------------------------------------------------- */
 
 /* Both members were in sync in the term SHARED, at least up to revision 50.  The member's head is
@@ -145,6 +239,7 @@ static const struct comparison_case {
 	int line;
 	enum repair_coverage coverage;
 	int64_t common, end;
+	int64_t left; /* the head of remains whose loss is acceptable; 0: there are none */
 	struct election_facts facts;
 	struct history_tip tip;
 	bool is_continuous, is_stale, is_chosen;
@@ -159,6 +254,14 @@ static const struct comparison_case {
 	CASE(LACKING, 100, .end = 100, IN_SYNC, .tip.users_revision = 1),
 	CASE(LACKING, 100, .end = 100, IN_SYNC, .is_stale = true),
 	CASE(CHOSEN, 10, .end = 10, IN_SYNC, .is_chosen = true),
+	/* The member has lost its newest writes too. */
+	CASE(REMAINS, 97, .end = 97, IN_SYNC, .left = 97),
+	CASE(REMAINS, 97, .end = 97, IN_SYNC, .left = 90, .is_stale = true),
+	CASE(LACKING, 96, .end = 96, IN_SYNC, .left = 97),
+	CASE(LACKING, 97, .end = 97, IN_SYNC, .left = 97, .tip.users_revision = 1),
+	CASE(LACKING, 97, .end = 97, IN_SYNC, .left = 97, .tip.head = 97 + JUMP_REVISIONS),
+	CASE(REMAINS, 50, .end = 100, ALONE, .left = 50),
+	CASE(LACKING, 50, .end = 100, ALONE, .left = 51),
 	/* The member was catching up. */
 	CASE(PROVEN, 50, .end = 50),
 	CASE(LACKING, 49, .end = 49),
@@ -195,7 +298,9 @@ static void only_a_shared_term_proves_that_the_peer_has_the_writes(void **state)
 		};
 
 		row.facts.epoch = 1;
-		history.tip.head = 100;
+		history.tip.head = row.tip.head ? row.tip.head : 100;
+		history.repair =
+			(struct repair_notes){.own_head = row.left, .can_accept = row.left};
 		history.tip.settled = 98;
 		if (repair_compare(&row.facts, &history, &peer) != row.coverage)
 			fail_msg("line %d: wrong coverage", row.line);
@@ -231,6 +336,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_state_leads_to_its_step_and_action),
+		cmocka_unit_test(only_the_member_with_the_best_copy_claims_it),
 		cmocka_unit_test(only_a_shared_term_proves_that_the_peer_has_the_writes),
 		cmocka_unit_test(a_member_that_was_never_in_sync_has_no_writes_to_lose),
 		cmocka_unit_test(a_choice_of_the_own_cluster_does_not_give_up_later_writes),
