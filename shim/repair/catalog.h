@@ -33,6 +33,7 @@ struct row_entry {
 	bool has_meta : 1;
 	bool is_uncertain : 1; /* from a donor that cannot know whether the row was still there */
 	bool is_swept : 1;     /* intact data proves that a compaction may remove the row */
+	bool is_stray : 1; /* its page is neither free, nor in the tree, nor below a damaged page */
 };
 
 /* Row numbers, both inclusive.  A gap may also contain rows that were found. */

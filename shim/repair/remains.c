@@ -83,7 +83,7 @@ static void read_numbers(struct remains *remains, const struct salvage *base)
 		remains->sum =
 			(struct live_sum){revision_setting(base, SETTING_LIVE_REVISION, 0),
 					  (uint64_t)salvage_setting(base, SETTING_LIVE_SUM, 0)};
-	remains->has_dropped_write = base->has_stray_rows;
+	remains->has_dropped_write = base->has_only_strays;
 	if (small->tables[TABLE_LEASES].gap_count)
 		remains->losses |= LOSS_LEASES;
 	if (small->tables[TABLE_STATE].gap_count)
@@ -199,25 +199,66 @@ static enum err add_to_index(struct index *index, const struct row_entry *entry)
 	return index_add(index, row.key, &version);
 }
 
-enum err remains_check_sum(struct remains *remains, int64_t through)
+static bool has_sum(const struct remains *remains)
 {
-	int64_t revision = remains->sum.revision;
-	struct catalog *log = remains->log;
-	struct index *index = NULL;
-	enum err e;
+	return remains->sum.revision >= MAX(1, MAX(remains->contiguous_after, remains->sweeping));
+}
 
-	if (log->gap_count || revision < MAX(1, MAX(remains->contiguous_after, remains->sweeping)))
-		return ERR_OK;
-	e = index_new(&index);
-	for (size_t i = 0; !e && i < log->count && row_main(log->entries[i].number) <= revision;
-	     i++)
-		e = add_to_index(index, &log->entries[i]);
-	if (!e && !live_sum_fits(remains->sum, index)) {
-		catalog_add_gap(log, 1, last_row_of(through));
-		remains->has_dropped_write = true;
-	}
+/* Stray rows are left out. */
+static enum err compare_sum(const struct remains *remains, bool *ret_fits)
+{
+	const struct catalog *log = remains->log;
+	int64_t last = last_row_of(remains->sum.revision);
+	struct index *index = NULL;
+	enum err e = index_new(&index);
+
+	for (size_t i = 0; !e && i < log->count && log->entries[i].number <= last; i++)
+		if (!log->entries[i].is_stray)
+			e = add_to_index(index, &log->entries[i]);
+	if (!e)
+		*ret_fits = live_sum_fits(remains->sum, index);
 	index_free(index);
 	return e;
+}
+
+enum err remains_check_sum(struct remains *remains, int64_t through)
+{
+	bool fits = true;
+	enum err e =
+		remains->log->gap_count || !has_sum(remains) ? ERR_OK : compare_sum(remains, &fits);
+
+	if (!fits)
+		catalog_add_gap(remains->log, 1, last_row_of(through));
+	remains->has_dropped_write |= !fits;
+	return e;
+}
+
+/* Stray rows mean that the tree or the list of free pages is outdated.  If the tree fits the sum,
+ * it is the list, and the stray rows are swept ones that must not return. */
+static enum err drop_swept_strays(struct remains *remains)
+{
+	struct catalog *log = remains->log;
+	bool fits = false;
+	enum err e;
+
+	if (!remains->has_dropped_write || remains->losses || !has_sum(remains))
+		return ERR_OK;
+	for (size_t i = 0; i < log->count; i++)
+		if (log->entries[i].state == STATE_BAD_HEADER ||
+		    (log->entries[i].is_stray &&
+		     log->entries[i].number > last_row_of(remains->contiguous_after)))
+			return ERR_OK;
+	e = compare_sum(remains, &fits);
+	if (!fits)
+		return e;
+	for (size_t i = 0; i < log->count; i++)
+		if (log->entries[i].is_stray)
+			log->entries[i].number = 0;
+	log->gap_count = 0;
+	catalog_sort(log);
+	remains->sweeping = remains->sum.revision; /* The sum does not cover older versions. */
+	remains->has_dropped_write = false;
+	return ERR_OK;
 }
 
 enum err remains_find_gaps(struct remains *remains, bool is_head_exact)
@@ -225,8 +266,10 @@ enum err remains_find_gaps(struct remains *remains, bool is_head_exact)
 	int64_t floor = last_row_of(remains->contiguous_after);
 	int64_t end = is_head_exact ? last_row_of(remains->head) : INT64_MAX, newest;
 	struct catalog *log = remains->log, found = {0};
-	enum err e;
+	enum err e = drop_swept_strays(remains);
 
+	if (e)
+		return e;
 	drop_bad_headers(log);
 	newest = catalog_newest(log);
 	for (size_t i = 0; i < log->gap_count; i++)

@@ -301,13 +301,15 @@ static void adopt_orphans(struct tree_scan *scan, bool is_exact)
 		int64_t number = orphans->entries[i].number;
 		bool is_expected = catalog_has_gap(&scan->cut_off, number, number) ||
 				   catalog_has_gap(log, number, number);
+		struct row_entry entry = orphans->entries[i];
 
+		entry.is_stray = !is_expected && is_exact && !catalog_find(log, number);
 		if (is_expected || is_exact)
-			catalog_add(log, orphans->entries[i]);
-		has_strays |= !is_expected && is_exact && !catalog_find(log, number);
+			catalog_add(log, entry);
+		has_strays |= entry.is_stray;
 	}
+	scan->salvage->has_only_strays = has_strays && !log->gap_count;
 	/* The disk has dropped a write, so the tree proves nothing. */
-	scan->salvage->has_stray_rows = has_strays;
 	if (has_strays)
 		catalog_add_gap(log, 1, INT64_MAX);
 }

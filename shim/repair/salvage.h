@@ -31,7 +31,7 @@ struct salvage {
 	int64_t damaged_pages, corrected_pages; /* of those in use */
 	int64_t used_pages;
 	bool is_inconsistent; /* pages that look intact contradict each other */
-	bool has_stray_rows;  /* rows in pages that are neither free nor below a damaged page */
+	bool has_only_strays; /* stray rows (catalog.h) are the only reason for the log's gap */
 
 	uint32_t page_count;
 	uint8_t *marks; /* enum page_mark, by page number; only during the scan */

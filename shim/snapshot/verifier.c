@@ -152,6 +152,16 @@ static void end_pass(struct verifier *verifier, int64_t now_ns)
 	startup_give_back(); /* The code of the scan is not needed again until the next pass. */
 }
 
+/* After a dropped write, all checksums are right, and only the complete check sees that the pages
+ * contradict each other.  A server that is too busy for it tries again with the next pass. */
+static void check_after_pass(struct verifier *verifier, int64_t now_ns)
+{
+	if (verifier->is_check_wanted || verifier->has_scan_asked)
+		return;
+	check(verifier, verifier->attempted, now_ns);
+	verifier->is_check_wanted &= !verifier->was_interrupted;
+}
+
 static enum err count_bytes(void *context, const struct row *row)
 {
 	*(size_t *)context += row->key.size + row->value.size + row->meta.size;
@@ -173,8 +183,10 @@ static void read_rows(struct verifier *verifier, int64_t now_ns)
 				 &bytes);
 	store_reader_free(reader);
 	verifier->is_check_wanted |= e != ERR_OK;
-	if (e || verifier->next_row == INT64_MAX)
-		end_pass(verifier, now_ns);
+	if (!e && verifier->next_row != INT64_MAX)
+		return;
+	check_after_pass(verifier, now_ns);
+	end_pass(verifier, now_ns);
 }
 
 static void read_pages(struct verifier *verifier, uint64_t request, int64_t now_ns)

@@ -2,9 +2,9 @@
 /* verifier.h - finds corruption in the database of a running server before clients do.
  *
  * Once a day, the verifier reads every page from the disk (page_scan.h) and then every row, at a
- * low rate.  It runs the complete check of `kedge check` if that scan or any read has found a wrong
- * checksum, or on request.  It repeats a check that has failed, so its report ends when the damage
- * is gone.
+ * low rate.  It runs the complete check of `kedge check` after that scan, if any read has found a
+ * wrong checksum, or on request.  It repeats a check that has failed, so its report ends when the
+ * damage is gone.
  *
  * It only reports: it writes nothing, and raises no alarm.  A check gives up, and is repeated
  * later, before its read transaction could fill the WAL.

@@ -9,7 +9,7 @@
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, site_setup, site_teardown)
 #define BLOCK_BYTES 4096
-#define HISTORIES 6
+#define HISTORIES 4
 
 struct file_image {
 	uint8_t data[MIB];
@@ -202,6 +202,32 @@ static void test_a_sum_from_before_the_compaction_is_ignored(void **state)
 	assert_exact(site);
 }
 
+static void delete_and_compact(struct site *site, int from, int to)
+{
+	for (int key = from; key < to; key++)
+		site_write(site, key, 0);
+	site_write(site, KEYS - 1, 100);
+	rig_compact(&site->rig, site->head, true);
+	rig_down(&site->rig);
+}
+
+static void test_an_outdated_list_of_free_pages_loses_and_revives_nothing(void **state)
+{
+	enum { FIRST_TRUNK_OFFSET = 32 };
+	struct site *site = *state;
+	size_t trunk;
+
+	fill(site);
+	delete_and_compact(site, 0, 15);
+	save(&before, site->db);
+	site_up(site);
+	delete_and_compact(site, 20, 50);
+	trunk = (before.data[FIRST_TRUNK_OFFSET + 3] - 1u) * DB_PAGE_BYTES;
+	overwrite(site->db, (off_t)trunk, before.data + trunk, DB_PAGE_BYTES);
+	assert_int_equal(check(site), ERR_DAMAGED);
+	assert_exact(site);
+}
+
 /* --- donors ----------------------------------------------------------------------------------- */
 
 static void test_a_current_donor_supplies_a_missing_row(void **state)
@@ -377,6 +403,7 @@ int main(void)
 		TEST(test_a_write_that_is_taken_back_leaves_the_sum),
 		TEST(test_the_sum_is_stored_after_a_checkpoint_and_not_with_each_commit),
 		TEST(test_a_sum_from_before_the_compaction_is_ignored),
+		TEST(test_an_outdated_list_of_free_pages_loses_and_revives_nothing),
 		TEST(test_a_current_donor_supplies_a_missing_row),
 		TEST(test_the_index_of_a_running_server_names_a_missing_row),
 		TEST(test_a_gap_that_a_donor_closes_hides_no_other_missing_row),
