@@ -15,6 +15,7 @@ part fuzz tests/fuzz/run.sh --seconds "${FUZZ_SECONDS:-1800}" --jobs 2
 part power_loss tests/faults/disk/power.sh "${POWER_ROUNDS:-300}"
 part bit_flips tests/faults/disk/flips.sh "${FLIPS:-20000}"
 part corruption tests/faults/corruption/run.py build/kedge --runs "${CORRUPTIONS:-1000}" --seed "${SEED:-1}"
+part dropped_writes tests/faults/corruption/dropped.py build/kedge --long
 part io_errors tests/faults/disk/faults.sh "${FAULTS_EVERY:-5}"
 part histories tests/etcd/histories/run.sh --for "${HISTORIES_FOR:-2h}" --seed "${SEED:-1}"
 part overload tests/faults/pressure/run.sh --long ${PRESSURE:+--only "$PRESSURE"}

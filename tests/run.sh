@@ -56,6 +56,7 @@ part pair_site_key tests/pair/site_key.py build/kedge
 part pair_identity tests/pair/identity.py build/kedge
 part pair_repair tests/faults/unattended/repair.py build/kedge
 part corruption tests/faults/corruption/run.py build/kedge --only 4 5 12 26 45 80 100531
+part dropped_writes tests/faults/corruption/dropped.py build/kedge
 part problem_views tests/faults/unattended/views.py build/kedge
 part problem_alerts tests/cli/observe/alerts.py
 part health_certificates tests/faults/unattended/certificates.py build/kedge
