@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.." || exit 1
 
 part differential tests/etcd/differential/run.sh --requests "${DIFFERENTIAL_REQUESTS:-5000000}" --seed "${SEED:-1}"
 part unit env RUNS="${UNIT_RUNS:-4}" tests/run-unit.sh build/release
-for release in 0.5.0 0.4.0 0.3.0 0.2.0; do part "upgrade_$release" tests/upgrade/run.sh $release; done
+for release in 0.6.0 0.5.0 0.4.0 0.3.0 0.2.0; do part "upgrade_$release" tests/upgrade/run.sh $release; done
 part etcdctl tests/etcd/etcdctl/run.sh
 part permissions tests/etcd/users/run.sh build/kedge "${SEED:-1}" 20000
 part fuzz tests/fuzz/run.sh --seconds "${FUZZ_SECONDS:-1800}" --jobs 2

@@ -13,6 +13,10 @@ part_seconds=800 part_jobs=2
 . tests/lib/parts.sh
 
 part "from_$version" tests/upgrade/scenarios.py build/kedge ${1:+--long}
+if [ -z "${1:-}" ]; then # The short selection also has the scenarios that need the release before the last.
+	version=0.5.0
+	OLD_KEDGE=$(tests/upgrade/build.sh $version) || exit
+fi
 case $version in
 0.5.0)
 	part "from_${version}_resyncs" tests/upgrade/resyncs.py build/kedge ${1:+--long}
