@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""dropped.py KEDGE [SCENARIO...]: drops each block of a checkpoint in turn, so that it keeps its earlier content.
+"""dropped.py KEDGE [--long | SCENARIO...]: drops each block of a checkpoint in turn, as a cheap card does.
 
-A scenario is TOPOLOGY:SEED:PART:PARTS, and takes every PARTS-th block. The rules are those of run.py. In addition, no
+drop:TOPOLOGY:SEED:PART:PARTS takes every PARTS-th block. The rules are those of run.py. In addition, no
 deleted key may return where a hub or a peer knows of the deletion, and no operator may be needed there.
 """
 import copy
@@ -11,12 +11,13 @@ import shutil
 import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
-from checks import Failed, require  # noqa: E402
-from machines import PREFIX, run_all  # noqa: E402
+from checks import Failed, eventually, require  # noqa: E402
+from machines import PREFIX, Member, metric, run_all  # noqa: E402
 from recovery import Recovery  # noqa: E402
 from stage import Plan, Stage  # noqa: E402
 
 BLOCK = 4096
+SUM_FINDING = "log: rows up to revision"
 SETUPS = {"alone": "alone, current snapshot", "site": "site, hub in sync", "pair": "pair, peer in sync"}
 
 
@@ -53,6 +54,15 @@ def prepare(stage, victim):
     return before
 
 
+def changed_blocks(before, after):
+    return [at for at in range(0, len(after), BLOCK) if with_block(after, before, at) != after]
+
+
+def with_block(after, before, at):
+    """A block that the earlier file did not have reads as zeros."""
+    return (after[:at] + before[at:at + BLOCK].ljust(BLOCK, b"\0") + after[at + BLOCK:])[:len(after)]
+
+
 def restore(machine, image):
     """A repair replaces the database file, but a member's rights belong to the original inode."""
     database, original = machine.directory / "kedge.db", machine.directory.with_suffix(".inode")
@@ -83,15 +93,14 @@ def drop(site, topology, seed, part, parts):
     path = victim.directory / "kedge.db"
     images = {machine: machine.image() for machine in site.machines}
     after, history, hub_revision = images[victim][path], stage.history, stage.hub_revision
-    before = before.ljust(len(after), b"\0")
-    blocks = [at for at in range(0, len(after), BLOCK) if before[at:at + BLOCK] != after[at:at + BLOCK]]
+    blocks = changed_blocks(before, after)
     require("the checkpoint has written blocks", len(blocks) > int(part))
     # The rows of an old snapshot would bring deleted keys back, so a repair does not use them by itself.
     stage.in_snapshot, stage.away, stage.torn, stage.intact_rows = {}, None, set(), dict
     stage.damages = {victim: None}
     for at in blocks[int(part)::int(parts)]:
         stage.history, stage.hub_revision = copy.deepcopy(history), hub_revision
-        images[victim][path] = after[:at] + before[at:at + BLOCK][:len(after) - at] + after[at + BLOCK:]
+        images[victim][path] = with_block(after, before, at)
         for machine, image in images.items():
             restore(machine, image)
         for machine in site.machines:
@@ -105,11 +114,45 @@ def drop(site, topology, seed, part, parts):
             machine.kill()
 
 
+def silent_block(site, before, after):
+    """A block whose earlier content contradicts nothing but the sum."""
+    trial = Member(site, "trial")
+    trial.directory.mkdir()
+    for at in changed_blocks(before, after):
+        (trial.directory / "kedge.db").write_bytes(with_block(after, before, at))
+        if trial.command("check").stdout.startswith(SUM_FINDING):
+            return at
+    raise Failed("set-up: no block changes only the sum")
+
+
+def copied(site):
+    """The leader does not know of its damage, and sends a full copy. The other member must not accept that."""
+    a, b = site.create()
+    images = []
+    for keys in range(60), range(0, 60, 3):
+        for key in keys:
+            a.put(f"{PREFIX}{key}", "x" * 300)
+        a.call("kv/compaction", revision=a.revision(), physical=True)
+        site.stop()
+        images.append((a.directory / "kedge.db").read_bytes())
+        site.start()
+    b.stop()
+    at = silent_block(site, *images)
+    eventually("the leader has scanned its database", lambda: metric(a, "kedge_verified_timestamp_seconds"))
+    with open(a.directory / "kedge.db", "r+b") as file:
+        file.seek(at)
+        file.write(images[0][at:at + BLOCK])
+    b.delete_database()
+    b.start()
+    eventually("the copy is found to be damaged", lambda: "or are back after their removal" in b.log.read_text())
+
+
 def each_block(topologies, seeds, parts):
-    return [f"{topology}:{seed}:{part}:{parts}" for topology in topologies for seed in seeds for part in range(parts)]
+    return [f"drop:{topology}:{seed}:{part}:{parts}"
+            for topology in topologies for seed in seeds for part in range(parts)]
 
 
-if __name__ == "__main__":
-    default = each_block(SETUPS, range(1, 5), 4) if sys.argv[2:] == ["--long"] else each_block(["site", "pair"], [2], 4)
-    scenarios = [word for word in sys.argv[2:] if word != "--long"] or default
-    sys.exit(run_all({name: lambda site, *words, name=name: drop(site, name, *words) for name in SETUPS}, scenarios))
+SHORT = ["copied", "drop:alone:2:3:4", *each_block(["site", "pair"], [2], 3)]
+LONG = ["copied", *each_block(SETUPS, range(1, 5), 4)]
+
+sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT))
