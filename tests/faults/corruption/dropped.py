@@ -12,18 +12,19 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 from checks import Failed, eventually, require  # noqa: E402
-from machines import PREFIX, Member, metric, run_all  # noqa: E402
+from machines import PREFIX, TWIN, Member, metric, run_all  # noqa: E402
 from recovery import Recovery  # noqa: E402
 from stage import Plan, Stage  # noqa: E402
 
 BLOCK = 4096
 SUM_FINDING = "log: rows up to revision"
-SETUPS = {"alone": "alone, current snapshot", "site": "site, hub in sync", "pair": "pair, peer in sync"}
+SETUPS = {"alone": "alone, current snapshot", "site": "site, hub in sync", "pair": "pair, peer in sync",
+          "hub": "site, hub in sync"}
 
 
 def plan_for(topology, seed):
     plan = Plan(seed)
-    plan.setup, plan.topology, plan.when = SETUPS[topology], topology, "stopped"
+    plan.setup, plan.topology, plan.when = SETUPS[topology], SETUPS[topology].split(",")[0], "stopped"
     plan.second, plan.has_users, plan.has_witness = None, False, False
     return plan
 
@@ -43,11 +44,16 @@ def prepare(stage, victim):
     if stage.plan.topology == "site":
         stage.save_snapshot()
     stage.checkpoint()
+    if victim is stage.hub:
+        stage.disconnect()
+        victim.stop()
+        victim.start()
     before = (victim.directory / "kedge.db").read_bytes()
     stage.work(25)
     if stage.plan.topology != "alone":
         stage.replicate()
-    stage.client.call("kv/compaction", revision=stage.history.head, physical=True)
+    for machine in {stage.members[0], victim if victim is stage.hub else stage.members[0]}:
+        machine.call("kv/compaction", revision=machine.revision(), physical=True)
     if stage.plan.topology == "alone":
         stage.save_snapshot()
     stop(stage)
@@ -85,10 +91,22 @@ def judge(stage):
     require(f"no operator is needed: {recovery.operator.commands}", not recovery.operator.commands or not has_replica)
 
 
+def judge_hub(stage):
+    """A write shows that both sides have met. The site must not have changed, and the hub must have every object."""
+    def rows(client, prefix):
+        return {key.removeprefix(prefix): row.value for key, row in client.read(prefix + PREFIX)[1].items()}
+    expected = {key: versions[-1].value for key, versions in stage.history.rows.items()
+                if key.startswith(PREFIX) and versions[-1].value}
+    stage.members[0].put(PREFIX + "probe", "probe")
+    expected[PREFIX + "probe"] = "probe"
+    eventually("the hub has every object", lambda: rows(stage.clients[stage.hub], TWIN) == expected)
+    require("the site has every object", rows(stage.client, "") == expected)
+
+
 def drop(site, topology, seed, part, parts):
     stage = Stage(site, plan_for(topology, int(seed)))
     stage.start()
-    victim = stage.members[int(seed) % len(stage.members)]
+    victim = stage.hub if topology == "hub" else stage.members[int(seed) % len(stage.members)]
     before = prepare(stage, victim)
     path = victim.directory / "kedge.db"
     images = {machine: machine.image() for machine in site.machines}
@@ -106,7 +124,7 @@ def drop(site, topology, seed, part, parts):
         for machine in site.machines:
             machine.start()
         try:
-            judge(stage)
+            judge_hub(stage) if victim is stage.hub else judge(stage)
         except Failed as error:
             raise Failed(f"block {at // BLOCK}: {error}") from error
         stage.disconnect()
