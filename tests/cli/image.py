@@ -89,7 +89,7 @@ def data_is_protected(site):
     shutil.copy(hub.directory / "sync/hub.pem", image.tls / "server.crt")
     image.deletes("--discard-data")
     require("a foreign certificate stays", {path.name for path in image.tls.iterdir()} == {"server.crt", "server.key"})
-    for name in "kedge.db", "kedge.db.left-1":
+    for name in "kedge.db", "kedge.db.left-1", "kedge.db.damaged", "kedge.db.repaired/kedge.db":
         image.write("var/lib/kedge/data/" + name, "unreadable")
         image.refuses("--discard-data")
         image.deletes("--discard-data")

@@ -59,10 +59,12 @@ static enum err delete_tree(struct image_task *task, const char *directory, cons
 	return ERR_OK;
 }
 
-/* The data directory may be a mount point, or contain the operator's files. */
+/* The data directory may be a mount point, or contain the operator's files.  The lock stays,
+ * because this command holds it. */
 static int is_state(const struct dirent *entry)
 {
-	return data_file_find(entry->d_name) && !data_file_is(entry->d_name, FILE_TLS);
+	return data_file_find(entry->d_name) && !data_file_is(entry->d_name, FILE_TLS) &&
+	       strcmp(entry->d_name, STORE_LOCK_NAME) != 0;
 }
 
 static enum err delete_data(struct image_task *task)
