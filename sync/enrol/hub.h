@@ -108,6 +108,9 @@ struct enrol_invitation {
  * and what the hub has of the site comes down to the new one.  Prints the token. */
 enum err enrol_hub_add(struct enrol_hub *hub, const struct enrol_invitation *invitation,
 		       struct buffer *token, char problem[ENROL_PROBLEM_BYTES]);
+/* Checks the invitation for which a data directory would become a hub.  It writes nothing. */
+enum err enrol_hub_check_first(const char *data_dir, const struct enrol_invitation *invitation,
+			       char problem[ENROL_PROBLEM_BYTES]);
 /* Sets the addresses for invitations that have none.  With an empty list, such an invitation gets
  * those of the latest token. */
 enum err enrol_hub_set_default_addresses(const char *data_dir, const struct address_list *list,

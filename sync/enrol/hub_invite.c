@@ -12,6 +12,10 @@
 
 #define ADVERTISE_FILE "advertise"
 
+#define NO_ADDRESS \
+	"cannot create a token: the hub's address is not known. Pass --address HOST:PORT, at " \
+	"which sites reach this hub. Later tokens reuse that address"
+
 enum err hub_check_namespaces(const char *namespaces, enum rules_profile profile,
 			      char problem[ENROL_PROBLEM_BYTES])
 {
@@ -62,6 +66,18 @@ static enum err load_defaults(const char *sync_dir, struct address_list *list,
 	return e;
 }
 
+enum err enrol_hub_check_first(const char *data_dir, const struct enrol_invitation *invitation,
+			       char problem[ENROL_PROBLEM_BYTES])
+{
+	char sync_dir[PATH_BYTES];
+	enum err e = check_invitation(invitation, problem);
+
+	if (e || invitation->address_count ||
+	    file_exists(folder_of(data_dir, sync_dir), ADVERTISE_FILE))
+		return e;
+	return problem_say(problem, ERR_MALFORMED, NO_ADDRESS);
+}
+
 enum err enrol_hub_set_default_addresses(const char *data_dir, const struct address_list *list,
 					 char problem[ENROL_PROBLEM_BYTES])
 {
@@ -99,10 +115,7 @@ static enum err take_addresses(const struct enrol_invitation *invitation, struct
 	if (e)
 		return e;
 	if (!count && !list->address_count)
-		return problem_say(problem, ERR_MALFORMED,
-				   "cannot create a token: the hub's address is not known. Pass "
-				   "--address HOST:PORT, at which sites reach this hub. Later "
-				   "tokens reuse that address");
+		return problem_say(problem, ERR_MALFORMED, NO_ADDRESS);
 	if (count)
 		list->address_count = 0;
 	for (size_t i = 0; i < count; i++)

@@ -274,6 +274,14 @@ enum err enrol_join(const struct join_options *options, const struct token *toke
 
 /* --- a hub that has moved --------------------------------------------------------------------- */
 
+static enum err refuse_move(const char *folder, char problem[ENROL_PROBLEM_BYTES])
+{
+	return problem_say(problem, ERR_MALFORMED,
+			   "cannot change the hub's address: %.200s has not joined a hub. Run "
+			   "`kedge join -` with a token from `kedge site add`",
+			   folder);
+}
+
 static enum err move_locked(const char *folder, const char *const *addresses, size_t count,
 			    char problem[ENROL_PROBLEM_BYTES])
 {
@@ -282,10 +290,7 @@ static enum err move_locked(const char *folder, const char *const *addresses, si
 	enum err e = identity_load(folder, &identity, problem);
 
 	if (!e && !identity.pair.key)
-		e = problem_say(problem, ERR_MALFORMED,
-				"cannot change the hub's address: %.200s has not joined a hub. Run "
-				"`kedge join -` with a token from `kedge site add`",
-				folder);
+		e = refuse_move(folder, problem);
 	about->hub_count = 0;
 	for (size_t i = 0; !e && i < count; i++) {
 		if (about->hub_count == ENROL_ADDRESSES_MAX)
@@ -311,10 +316,11 @@ enum err enrol_move(const char *data_dir, const char *const *addresses, size_t c
 {
 	char folder[PATH_BYTES];
 	int lock;
-	enum err e = folder_make(data_dir, false, folder, problem);
+	enum err e;
 
-	if (!e)
-		e = folder_lock(folder, &lock, problem);
+	if (!file_exists(folder_of(data_dir, folder), IDENTITY_FILE))
+		return refuse_move(folder, problem);
+	e = folder_lock(folder, &lock, problem);
 	if (!e) {
 		e = move_locked(folder, addresses, count, problem);
 		folder_unlock(lock);

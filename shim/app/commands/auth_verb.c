@@ -4,10 +4,13 @@
 
 #include "shim/auth/password.h"
 #include "shim/auth/root_reset.h"
+#include "shim/auth/users.h"
 #include "shim/base/audit.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/snapshot/shell.h"
 #include "shim/store/files/data_files.h"
+#include "shim/store/files/datadir.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -18,6 +21,9 @@
 
 #define COMMAND "auth reset-root-password"
 #define OPERATION "reset the root password"
+#define NO_ROOT \
+	"this database has no user root, so authentication is not enabled and no password is " \
+	"needed. Check --data-dir"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define INPUT_BYTES 256 /* more than a password with a byte order mark and a line ending */
 
@@ -126,21 +132,45 @@ static void leave_audit_entry(const char *data_dir)
 		    &(struct audit_entry){.verb = COMMAND, .object = BYTES_LITERAL("root")});
 }
 
-static int reset(struct store *store, const struct invocation *call)
+/* If the database cannot be read, opening the store reports the cause. */
+static bool lacks_users(const char *data_dir)
+{
+	char ignored[STORE_PROBLEM_BYTES];
+	struct shell shell = {0};
+	sqlite3_stmt *stmt = NULL;
+	bool is_read = false, found = false;
+
+	if (!shell_open(&shell, data_dir, ignored))
+		stmt = conn_stmt(&shell.conn, STMT_STATE_GET);
+	if (stmt) {
+		sqlite3_bind_blob(stmt, 1, USERS_RECORD, strlen(USERS_RECORD), SQLITE_STATIC);
+		is_read = !conn_step(&shell.conn, stmt, &found);
+		sqlite3_reset(stmt);
+	}
+	shell_close(&shell);
+	return is_read && !found;
+}
+
+/* Opening the store writes to the database, so the refusals come first.  Returns one, or NULL. */
+static const char *prepare(const char *data_dir, char hash[PASSWORD_HASH_BYTES],
+			   char problem[STORE_PROBLEM_BYTES])
+{
+	const char *refusal = problem;
+	int lock = -1;
+
+	if (!datadir_lock(data_dir, &lock, problem))
+		refusal = lacks_users(data_dir) ? NO_ROOT : read_hash(hash);
+	datadir_unlock(lock);
+	return refusal;
+}
+
+static int reset(struct store *store, const struct invocation *call, const char *hash)
 {
 	const char *data_dir = call->location.data_dir;
-	char hash[PASSWORD_HASH_BYTES];
-	const char *problem = read_hash(hash);
-	enum err e;
+	enum err e = root_reset(store, hash);
 
-	if (problem)
-		return verb_cannot(problem, OPERATION);
-	e = root_reset(store, hash);
 	if (e == ERR_AUTH_NO_ROOT_USER)
-		return verb_cannot(
-			"this database has no user root, so authentication is not enabled"
-			" and no password is needed. Check --data-dir",
-			OPERATION);
+		return verb_cannot(NO_ROOT, OPERATION);
 	if (e) {
 		plain_line(stderr, "kedge: cannot store the password in %s: %s", data_dir,
 			   err_text(e));
@@ -153,7 +183,6 @@ static int reset(struct store *store, const struct invocation *call)
 	return EXIT_OK;
 }
 
-/* Opening the store takes the directory's lock, so it fails while a server runs. */
 int auth_reset_run(const struct invocation *call)
 {
 	const char *data_dir = call->location.data_dir;
@@ -162,7 +191,8 @@ int auth_reset_run(const struct invocation *call)
 		.refuses_new = "the database is empty; check --data-dir",
 		.clock = &clock_system,
 	};
-	char problem[STORE_PROBLEM_BYTES];
+	char problem[STORE_PROBLEM_BYTES], hash[PASSWORD_HASH_BYTES];
+	const char *refusal;
 	struct store *store;
 	enum err e;
 	int status;
@@ -173,12 +203,15 @@ int auth_reset_run(const struct invocation *call)
 		fputs(pair_steps, stderr);
 		return EXIT_FAILED;
 	}
+	refusal = prepare(data_dir, hash, problem);
+	if (refusal)
+		return verb_cannot(refusal, OPERATION);
 	e = store_open(&config, &store, problem);
 	if (e) {
 		verb_cannot(problem, OPERATION);
 		return e == ERR_DAMAGED ? EXIT_DAMAGED : EXIT_FAILED;
 	}
-	status = reset(store, call);
+	status = reset(store, call, hash);
 	store_close(store);
 	return status;
 }

@@ -6,6 +6,7 @@
 #include "shim/app/commands/site_batch.h"
 #include "shim/app/commands/twin_check.h"
 #include "shim/app/config/config_values.h"
+#include "shim/app/runtime/control_address.h"
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
@@ -22,6 +23,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define VALID_DEFAULT "24h"
 
@@ -50,20 +52,30 @@ static const char *namespaces_of(const struct invocation *call)
 	return namespaces && !strcmp(namespaces, "*") ? "" : namespaces;
 }
 
-/* Only `site add` turns a data directory into a hub. */
+/* Only `site add` turns a data directory into a hub, which invite() does after its checks. */
 static enum err open_hub(struct site_task *task)
 {
 	const char *data_dir = task->call->location.data_dir;
+	bool is_hub = enrol_hub_exists(data_dir);
 
-	if (strcmp(task->call->command, "site add") != 0 && !enrol_hub_exists(data_dir))
-		snprintf(task->problem, ENROL_PROBLEM_BYTES,
-			 "%.300s is not the data directory of a hub. Specify the hub's --data-dir, "
-			 "or"
-			 " create a hub with `kedge site add NAME --address HOST:PORT`",
-			 data_dir);
-	else if (!identity_bundle_check_leads(data_dir, task->problem))
-		return enrol_hub_open(data_dir, wall_s(), &task->hub, task->problem);
-	return ERR_MALFORMED;
+	if (!is_hub && strcmp(task->call->command, "site add") != 0)
+		return problem_say(
+			task->problem, ERR_MALFORMED,
+			"%.300s is not the data directory of a hub. Specify the hub's "
+			"--data-dir, or create a hub with `kedge site add NAME --address "
+			"HOST:PORT`",
+			data_dir);
+	if (identity_bundle_check_leads(data_dir, task->problem))
+		return ERR_MALFORMED;
+	return is_hub ? enrol_hub_open(data_dir, wall_s(), &task->hub, task->problem) : ERR_OK;
+}
+
+static enum err create_hub(struct site_task *task, const struct enrol_invitation *invitation)
+{
+	const char *data_dir = task->call->location.data_dir;
+	enum err e = enrol_hub_check_first(data_dir, invitation, task->problem);
+
+	return e ? e : enrol_hub_open(data_dir, wall_s(), &task->hub, task->problem);
 }
 
 static int run(const struct invocation *call, site_fn *fn, const char *operation, bool is_audited)
@@ -224,7 +236,9 @@ static enum err invite(struct site_task *task)
 		valid = VALID_DEFAULT;
 	duration_parse(valid, &valid_ns);
 	invitation.valid_s = valid_ns / NS_PER_SECOND;
-	e = enrol_hub_add(task->hub, &invitation, &token, task->problem);
+	e = task->hub ? ERR_OK : create_hub(task, &invitation);
+	if (!e)
+		e = enrol_hub_add(task->hub, &invitation, &token, task->problem);
 	if (!e && invitation.batch)
 		task->print_status =
 			site_batch_finish(call, &invitation, buffer_bytes(&token), valid);
@@ -353,9 +367,24 @@ static enum err remove_for_purge(struct site_task *task)
 	return enrol_hub_remove(task->hub, name, wall_s(), task->problem);
 }
 
+static bool is_running(const struct location *location)
+{
+	struct control_address address;
+	char problem[PROBLEM_BYTES];
+	int fd;
+
+	if (!control_address_open(location->control_socket, &address, problem))
+		return false;
+	fd = control_address_connect(&address.socket);
+	control_address_close(&address);
+	return fd >= 0 && !close(fd);
+}
+
+/* Without a running hub, the request only reports that, and the site is not removed either. */
 static int purge(const struct invocation *call, bool is_dry_run)
 {
-	int status = is_dry_run ? EXIT_OK : run(call, remove_for_purge, "remove the site", true);
+	bool removes = !is_dry_run && is_running(&call->location);
+	int status = removes ? run(call, remove_for_purge, "remove the site", true) : EXIT_OK;
 	struct invocation request = *call;
 
 	request.request = "site-purge";
