@@ -360,20 +360,16 @@ static enum err find_newest_own(struct engine *engine, int64_t *ret_revision)
 	return e;
 }
 
-/* Up to where this site's own log is its own.  A restored snapshot has its head moved forward, over
- * revisions of which others may have heard and this log has not.  An incarnation that began since
- * has noted its vector above that when it was whole: what came after is its own.
+/* Finds the last revision that the old incarnation may claim.  Its vector must not include a
+ * revision that it may have used for another write, or its peers would drop that write as
+ * superseded.  A restore records where its snapshot ended.  That record counts until an incarnation
+ * has stored its vector above it.
  *
- * Files that were copied back have no such mark.  If the engines of a hub share the store, another
- * one may have moved the head since, over revisions that this one had used before the restore.  Its
- * vector must not include those, or its peers would drop their values as superseded.  The same
- * holds for a member of a pair that has jumped over the revisions of the other member.  Its head
- * may have moved again since, for example when a lease expired. */
+ * Without the record, the store's head proves nothing.  Another engine of a hub may have moved it,
+ * a member of a pair may have jumped over the revisions of its peer, and clients may have written
+ * to an outdated copy while sync was stopped. */
 static enum err own_end(struct engine *engine, int64_t *ret_end)
 {
-	bool shares_store = engine->config.stampers && engine->config.ledger.is_hub;
-	bool may_have_jumped = engine->config.turn ||
-			       store_compacted(engine->store) >= store_settled(engine->store);
 	int64_t restored = store_restored(engine->store);
 	int64_t whole = engine->clock.groups[GROUP_CORE].base_revision;
 	bool is_marked = restored && restored >= whole;
@@ -381,7 +377,7 @@ static enum err own_end(struct engine *engine, int64_t *ret_end)
 	enum err e;
 
 	*ret_end = is_marked ? restored : store_settled(engine->store);
-	if (is_marked || (!shares_store && !may_have_jumped))
+	if (is_marked)
 		return ERR_OK;
 	e = find_newest_own(engine, &newest);
 	if (!e && newest < *ret_end)
