@@ -17,6 +17,7 @@ import tempfile
 import urllib.request
 
 from checks import Failed, Skipped, eventually, happens, require, soon
+from data_files import unlisted
 from ports import free_address
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -66,6 +67,11 @@ class Machine:
         lines = self.log.read_bytes().splitlines() if self.log.is_file() else []
         failed = [line for line in lines if b": Assertion `" in line]
         require(f"no assertion fails at {self.log.stem}: {failed}", not failed)
+
+    def require_listed_files(self):
+        if os.path.exists(self.directory / "kedge.lock"):  # Only the data directory of a server has it.
+            names = unlisted(self.directory)
+            require(f"data_files.c lists every file of {self.directory.name}, but not {names}", not names)
 
     def stop(self):
         self.process.terminate()
@@ -415,6 +421,7 @@ def run(work, functions, scenario):
         functions[name](site, *arguments)
         for machine in site.machines:
             machine.require_no_assertion()
+            machine.require_listed_files()
         return "passed"
     except Skipped as reason:
         print(f"skipped: {scenario}: {reason}", flush=True)
