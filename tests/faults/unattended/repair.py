@@ -287,9 +287,48 @@ def site_loses_writes(site, first, second):
     hub.start()
     if first.startswith("hole"):  # the placeholder of a lost value prevents a copy until it is compacted
         ledger.check(site.a)
+        ledger.write(site.a, 1)
+        ledger.check(hub, TWIN)
         site.a.call("kv/compaction", revision=site.a.revision(), physical=True)
     continues_after_loss(site, ledger, revision, 0)
     ledger.entries["later"] = "new"
+    ledger.check(hub, TWIN)
+
+
+def write_is_dropped(site, names, how):
+    """A page keeps its earlier content below the compaction, so only the sum of the rows shows the damage."""
+    hub = start_hub(site) if names == "ab" else None
+    (a, b), ledger, earlier = site.create(hub=hub), Ledger(), {}
+    for number in range(60):
+        ledger.entries[f"small-{number}"] = "x" * 50
+        a.put(f"{PREFIX}small-{number}", "x" * 50)
+        if number == 29:
+            site.stop()
+            earlier = {member: (member.directory / "kedge.db").read_bytes() for member in (a, b)}
+            site.start()
+    if hub:
+        ledger.check(hub, TWIN)
+    a.call("kv/compaction", revision=a.revision(), physical=True)
+    site.stop()
+    if how == "crash":
+        a.start()
+        a.becomes("leads alone")
+        a.kill()
+    for name in names:
+        member = getattr(site, name)
+        offset = earlier[member].rindex(b"small-29") // 2048 * 2048
+        with open(member.directory / "kedge.db", "r+b") as file:
+            file.seek(offset)
+            file.write(earlier[member][offset:offset + 2048])
+        require("the database is corrupt", member.command("check").returncode == 4)
+    a.start()
+    b.start()
+    if not hub:
+        loses_nothing(site, ledger)
+        return
+    for member in a, b:
+        ledger.check(member)
+    ledger.write(b, 1)
     ledger.check(hub, TWIN)
 
 
@@ -714,6 +753,7 @@ LONG = """no_copy_is_intact:value:stop alone_with_a_lost_value member_repairs_it
     both_lose_writes:rollback-1:cut-1 both_lose_writes:cut-1:silent-3 both_lose_writes:cut-3:silent-1
     both_lose_writes:rows-1:cut-1 site_loses_writes:rows-1:rows-1 site_loses_writes:rollback-1:rollback-1
     site_loses_writes:hole-3:cut-4
+    write_is_dropped:a:stop write_is_dropped:a:crash write_is_dropped:b:stop write_is_dropped:ab:stop
     loss_waits_for_the_peer loss_meets_a_leader loss_with_an_old_peer power_fails_during_the_recovery:fetch
     power_fails_during_the_recovery:concede power_fails_during_the_recovery:accept
     power_fails_during_the_recovery:aside""".split()
