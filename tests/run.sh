@@ -103,6 +103,7 @@ part crash tests/faults/crash/run.sh --no-control
 part pair_failover tests/pair/run.sh --short
 part clock tests/faults/clock/run.sh
 part disk_full tests/faults/disk/full.sh
+part no_space tests/faults/disk/no_space.py build/kedge
 part bit_flips tests/faults/disk/flips.sh
 part io_errors tests/faults/disk/faults.sh
 part new_sqlite tests/faults/disk/new_sqlite.sh

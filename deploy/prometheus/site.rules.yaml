@@ -86,7 +86,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "kept databases take much of the disk of kedge on {{ $labels.instance }}"
-          description: "kedge never deletes the files named kedge.db.*-N. Move them to another disk."
+          description: "kedge does not delete the files named kedge.db.*-N to free space. Move them to another disk."
           runbook_url: "docs/alerts.md#kedgekeptfileslarge"
       - alert: KedgeClockWrong
         expr: kedge_problem{problem="KedgeClockWrong"} == 1

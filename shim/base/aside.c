@@ -46,6 +46,7 @@ static int start(struct aside *aside)
 	int result;
 
 	sigfillset(&all);
+	sigdelset(&all, SIGBUS); /* A blocked fault would end the process without its handler. */
 	pthread_sigmask(SIG_SETMASK, &all, &before);
 	result = pthread_create(&aside->thread, NULL, aside_main, aside);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);

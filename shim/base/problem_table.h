@@ -40,8 +40,9 @@ enum severity {
 	X(DISK_FAILING, "KedgeDiskFailing", WARNING, \
 	  "Replace the disk.") \
 	X(KEPT_FILES_LARGE, "KedgeKeptFilesLarge", WARNING, \
-	  "Move the files and directories named kedge.db.*-N to another disk. kedge never " \
-	  "deletes them, because they may have the only copy of a write.") \
+	  "Move the files and directories named kedge.db.*-N, kedge.db.damaged and " \
+	  "kedge.db.repaired to another disk. kedge does not delete them to free space, " \
+	  "because they may have the only copy of a write.") \
 	X(CLOCK_WRONG, "KedgeClockWrong", WARNING, \
 	  "Set the clock; `timedatectl` shows whether it is synchronized.") \
 	X(CLIENTS_LOCKED_OUT, "KedgeClientsLockedOut", CRITICAL, \

@@ -428,6 +428,7 @@ enum err loop_start(struct loop *loop)
 	assert(!atomic_load(&loop->is_started));
 	/* Signals are the main thread's; SIGPIPE blocked here turns into EPIPE. */
 	sigfillset(&all);
+	sigdelset(&all, SIGBUS); /* A blocked fault would end the process without its handler. */
 	pthread_sigmask(SIG_SETMASK, &all, &before);
 	atomic_store_explicit(&loop->is_started, true, memory_order_release);
 	result = pthread_create(&loop->thread, NULL, loop_main, loop);

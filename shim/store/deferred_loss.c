@@ -2,6 +2,7 @@
 #include "shim/store/deferred_loss.h"
 
 #include "shim/store/db/schema.h"
+#include "shim/store/vfs/private_index.h"
 #include "shim/store/write/batch.h"
 
 #include <endian.h>
@@ -71,7 +72,8 @@ enum err deferred_loss_find(struct store *store, struct conn *conn, struct schem
 		atomic_store(&store->lost_until, numbers->light);
 		numbers->light = 0;
 	}
-	if (numbers->light <= MAX(numbers->head, row_main(store->newest_row)))
+	if (numbers->light <= MAX(numbers->head, row_main(store->newest_row)) ||
+	    private_index_is_on())
 		return ERR_OK;
 	return commit_record(store, conn, numbers->light);
 }

@@ -15,6 +15,7 @@
 #include "shim/store/load.h"
 #include "shim/store/scratch.h"
 #include "shim/store/vfs/pages.h"
+#include "shim/store/vfs/private_index.h"
 #include "shim/store/write/writer.h"
 
 #include <assert.h>
@@ -83,9 +84,9 @@ static enum err open_database(struct store *store, struct conn *conn,
 		e = datadir_check_writable(store->db_path, problem);
 	if (!e)
 		e = wal_check(store->db_path, problem);
-	if (!e)
+	if (!e && !private_index_is_on())
 		e = wal_rewrite(store->db_path, problem);
-	if (!e)
+	if (!e && !private_index_is_on())
 		e = adopt(store->db_path, problem);
 	if (!e)
 		e = schema_probe(store->db_path, &fresh, problem);
@@ -197,9 +198,12 @@ static enum err fill_paths(struct store *store, const struct store_config *confi
 	return ERR_OK;
 }
 
-static enum err open_store(const struct store_config *config, bool is_scratch,
+enum open_mode { OPEN_NORMAL, OPEN_SCRATCH, OPEN_WITHOUT_SPACE };
+
+static enum err open_store(const struct store_config *config, enum open_mode mode,
 			   struct store **ret_store, char *problem)
 {
+	const bool is_scratch = mode == OPEN_SCRATCH;
 	struct store *store = calloc(1, sizeof(*store));
 	struct conn conn = {0};
 	enum err e;
@@ -228,6 +232,8 @@ static enum err open_store(const struct store_config *config, bool is_scratch,
 		e = lessor_new(&store->lessor);
 	if (!e && !is_scratch)
 		e = datadir_lock(store->data_dir, &store->lock_fd, problem);
+	if (!e && config->survives_full_disk)
+		private_index_begin(store->data_dir, STORE_DB_NAME, mode == OPEN_WITHOUT_SPACE);
 	if (!e)
 		e = open_rest(store, &conn, problem);
 	if (e) {
@@ -242,13 +248,24 @@ static enum err open_store(const struct store_config *config, bool is_scratch,
 enum err store_open(const struct store_config *config, struct store **ret_store,
 		    char problem[STORE_PROBLEM_BYTES])
 {
-	return open_store(config, false, ret_store, problem);
+	enum err e = open_store(config, OPEN_NORMAL, ret_store, problem);
+	char ignored[STORE_PROBLEM_BYTES] = "";
+
+	/* The second attempt adopts no foreign pages, so its errors do not prove damage. */
+	if (e != ERR_NO_SPACE || !config->survives_full_disk ||
+	    open_store(config, OPEN_WITHOUT_SPACE, ret_store, ignored))
+		return e;
+	log_warn("the disk is full, so kedge serves only reads. It restarts when there is space",
+		 LOG_STRING("error", problem));
+	problem[0] = 0;
+	obstacle_note(*ret_store, ERR_NO_SPACE, false);
+	return ERR_OK;
 }
 
 enum err store_open_scratch(const struct store_config *config, struct store **ret_store,
 			    char problem[STORE_PROBLEM_BYTES])
 {
-	return open_store(config, true, ret_store, problem);
+	return open_store(config, OPEN_SCRATCH, ret_store, problem);
 }
 
 /* --- start, stop, close ---------------------------------------------------------------------- */
@@ -289,6 +306,8 @@ void store_close(struct store *store)
 		seen_set(&store->seen, store->identity.cluster_id, store_settled(store));
 	seen_close(&store->seen);
 	writer_free(store->writer); /* the last connection: folds the WAL into the database */
+	if (store->config.survives_full_disk)
+		private_index_end();
 	index_free(store->index);
 	value_cache_free(store->values);
 	deferred_free(store->light);

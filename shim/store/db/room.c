@@ -2,14 +2,18 @@
 #include "shim/store/db/room.h"
 
 #include "shim/base/disk_space.h"
+#include "shim/store/vfs/private_index.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define PROBE_BYTES MIB
+#define RESTART_AFTER_NS (3 * NS_PER_SECOND) /* in case that the next start lacks space too */
 #define MARGIN_SHARE 4 /* of the reserve, so that the alarm does not return with the next write */
 
 static int64_t usable_bytes(const struct store *store, struct disk_space disk)
@@ -43,10 +47,27 @@ bool room_has_returned(const struct store *store, bool has_write_failed)
 	struct disk_space disk = disk_space_of(store->data_dir);
 	int64_t margin = disk.reserve_bytes / MARGIN_SHARE;
 
-	if (usable_bytes(store, disk) <= disk.reserve_bytes + margin)
+	if (private_index_is_on() || usable_bytes(store, disk) <= disk.reserve_bytes + margin)
 		return false;
 	return !has_write_failed ||
 	       can_allocate(store->data_dir, MIN(margin, (int64_t)PROBE_BYTES));
+}
+
+/* A start rewrites the WAL, which needs as much space again on a copy-on-write file system. */
+bool room_wants_restart(const struct store *store)
+{
+	int64_t needed = PROBE_BYTES;
+	char path[PATH_MAX];
+	struct stat wal;
+
+	if (!private_index_is_on() ||
+	    clock_now_ns(store->config.clock) - store->opened_ns < RESTART_AFTER_NS)
+		return false;
+	snprintf(path, sizeof(path), "%s-wal", store->db_path);
+	if (!stat(path, &wal))
+		needed += wal.st_size;
+	return disk_space_of(store->data_dir).free_bytes >= needed &&
+	       can_allocate(store->data_dir, needed);
 }
 
 void room_words(const char *path, char *text, size_t text_bytes)

@@ -19,6 +19,9 @@ int64_t room_bytes(const struct store *store, enum room_for whom);
 /* Whether clients have room again after a full disk, with a margin.  If the file system itself has
  * refused a write, the function also allocates a little space as a test. */
 bool room_has_returned(const struct store *store, bool has_write_failed);
+/* Whether a full disk has left the store unable to write (private_index.h), and has enough space
+ * for a start again. */
+bool room_wants_restart(const struct store *store);
 /* What the disk of `path` has left, for people: bytes, or that no file can be made any more. */
 void room_words(const char *path, char *text, size_t text_bytes);
 /* For so many copies of what is in use, in files of their own; COPY_SPACE where they do not fit. */

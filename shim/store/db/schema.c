@@ -5,6 +5,7 @@
 #include "shim/store/db/small_tables.h"
 #include "shim/store/read/pin.h"
 #include "shim/store/vfs/pages.h"
+#include "shim/store/vfs/private_index.h"
 #include "shim/store/wait_mark.h"
 
 #include <errno.h>
@@ -43,7 +44,7 @@ static enum err probe_failed(sqlite3 *db, const char *path, char *problem)
 				   "and permissions of the file and its directory",
 				   path, sqlite3_errmsg(db));
 	if (code == SQLITE_FULL) /* Even a reader must create the index of the WAL. */
-		return problem_say(problem, ERR_STORAGE,
+		return problem_say(problem, ERR_NO_SPACE,
 				   "cannot open %s: the disk is full. Free some space", path);
 	if (code == SQLITE_CORRUPT || sqlite3_extended_errcode(db) == SQLITE_IOERR_DATA ||
 	    read_error_note(sqlite3_extended_errcode(db) == SQLITE_IOERR_CORRUPTFS))
@@ -234,7 +235,6 @@ enum err schema_start(struct conn *conn, struct schema_numbers *ret_numbers)
 	e = small_tables_upgrade(conn);
 	if (e)
 		return e;
-	numbers.identity.term++;
 	/* Sweeping twice does no harm; a compaction that counts as swept would never be. */
 	if (numbers.swept > numbers.compacted)
 		numbers.swept = numbers.compacted;
@@ -244,8 +244,8 @@ enum err schema_start(struct conn *conn, struct schema_numbers *ret_numbers)
 		numbers.sweeping = numbers.compacted;
 		e = conn_setting_set(conn, SETTING_SWEEPING, numbers.sweeping);
 	}
-	if (!e)
-		e = conn_setting_set(conn, SETTING_TERM, (int64_t)numbers.identity.term);
+	if (!e && !private_index_is_on()) /* A run that cannot write needs no term of its own. */
+		e = conn_setting_set(conn, SETTING_TERM, (int64_t)++numbers.identity.term);
 	if (!e)
 		*ret_numbers = numbers;
 	return e;

@@ -33,8 +33,8 @@ enum err schema_create(struct conn *conn, const struct store_identity *identity)
 /* New random ids, term 0. */
 enum err schema_identity_new(struct store_identity *ret_identity);
 
-/* Raises the term durably and reads the numbers.  A database that no start of this version has seen
- * may be in the middle of a sweep that left no note: then all that is compacted counts as swept. */
+/* Reads the numbers, and raises the term durably unless the WAL index is private.  An older release
+ * may have left a sweep without recording it; the whole compacted history then counts as swept. */
 enum err schema_start(struct conn *conn, struct schema_numbers *ret_numbers);
 /* Reads the numbers only. */
 enum err schema_numbers_read(struct conn *conn, struct schema_numbers *ret_numbers);

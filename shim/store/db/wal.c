@@ -122,6 +122,11 @@ enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 
 /* --- rewriting -------------------------------------------------------------------------------- */
 
+static bool is_full(int error)
+{
+	return error == ENOSPC || error == EDQUOT;
+}
+
 /* Every byte as it is.  Returns an errno. */
 static int rewrite(int fd)
 {
@@ -150,7 +155,7 @@ static enum err discard_index(const char *db_path, char problem[STORE_PROBLEM_BY
 
 	if (!error || error == ENOENT)
 		return ERR_OK;
-	return problem_say(problem, ERR_STORAGE,
+	return problem_say(problem, is_full(error) ? ERR_NO_SPACE : ERR_STORAGE,
 			   "cannot write %s-shm: %s. Check the disk, and the owner and permissions "
 			   "of the file",
 			   db_path, strerror(error));
@@ -160,18 +165,26 @@ enum err wal_rewrite(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 {
 	char *path = NULL;
 	int fd, failed;
+	enum err e;
 
 	if (asprintf(&path, "%s-wal", db_path) < 0)
 		return fault(ERR_NOMEM, "a path");
 	fd = open(path, O_RDWR | O_CLOEXEC);
 	failed = fd < 0 ? errno : rewrite(fd);
+	/* A copy-on-write file system may have no space for that.  Without the cached pages,
+	 * readers get only what is on the disk. */
+	if (is_full(failed) && !fsync(fd) && !posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED))
+		e = problem_say(problem, ERR_NO_SPACE,
+				"cannot write %s: the disk is full. Free some space", path);
+	else if (failed && failed != ENOENT)
+		e = problem_say(problem, fault(ERR_STORAGE, "%s: %s", path, strerror(failed)),
+				"cannot open %s for reading and writing: %s. Check the disk, and "
+				"the owner and permissions of the file",
+				path, strerror(failed));
+	else
+		e = discard_index(db_path, problem);
 	if (fd >= 0)
 		close(fd);
-	if (failed && failed != ENOENT)
-		problem_say(problem, fault(ERR_STORAGE, "%s: %s", path, strerror(failed)),
-			    "cannot open %s for reading and writing: %s. Check the disk, and "
-			    "the owner and permissions of the file",
-			    path, strerror(failed));
 	free(path);
-	return failed && failed != ENOENT ? ERR_STORAGE : discard_index(db_path, problem);
+	return e;
 }

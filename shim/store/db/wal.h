@@ -34,7 +34,8 @@ bool wal_is_in_use(const char *db_path);
 /* Writes the WAL, if there is one, over itself and syncs it.  After a sync that failed Linux takes
  * the pages for clean: they can be read, the next sync succeeds, and they are not on the disk.  A
  * server that is started after that must not build on them.  The index may be outdated for the same
- * reason, so this also makes SQLite rebuild it.  Call wal_check() first. */
+ * reason, so this also makes SQLite rebuild it.  Call wal_check() first.  After NO_SPACE, the WAL
+ * may be read, but not extended. */
 enum err wal_rewrite(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
 
 #endif

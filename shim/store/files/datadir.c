@@ -237,7 +237,8 @@ enum err datadir_lock(const char *data_dir, int *ret_lock_fd, char problem[STORE
 		e = errno == EWOULDBLOCK ? locked_by_other(data_dir, fd, problem)
 					 : problem_say(problem, ERR_STORAGE, "cannot lock %s: %s",
 						       path, strerror(errno));
-	else if (ftruncate(fd, 0) || dprintf(fd, "%ld\n", (long)getpid()) < 0)
+	else if ((ftruncate(fd, 0) || dprintf(fd, "%ld\n", (long)getpid()) < 0) &&
+		 errno != ENOSPC && errno != EDQUOT) /* The process ID is only for messages. */
 		e = problem_say(problem, ERR_STORAGE, "cannot write %s: %s", path, strerror(errno));
 	free(path);
 	snprintf(db_path, sizeof(db_path), "%s/" STORE_DB_NAME, data_dir);

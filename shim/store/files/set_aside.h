@@ -3,7 +3,8 @@
  *
  * Each is a file or a directory named kedge.db.KIND-N, or kedge.db.KIND for the latest repair, and
  * has FILE_KEPT in data_files.h.  N counts up, so the order of the names does not depend on the
- * clock.  kedge never deletes them, because each may be the only copy of a write.
+ * clock.  Each may be the only copy of a write, so only a repair deletes any
+ * (shim/repair/install.h).
  *
  * Threads: any; all functions may block on the disk.  Errors: a message in problem[]. */
 #ifndef SHIM_STORE_FILES_SET_ASIDE_H

@@ -4,6 +4,7 @@
 #include "shim/base/log.h"
 #include "shim/store/files/new_data.h"
 #include "shim/store/read/pin.h"
+#include "shim/store/vfs/private_index.h"
 
 /* Another cluster's database may stand here when its history begins where nobody has been: that is
  * how one is restored.  Who has seen an empty store only has nothing to forget. */
@@ -97,7 +98,8 @@ static enum err pass_light(struct conn *conn, int64_t newest, struct schema_numb
 
 	passed.head = passed.compacted = numbers->light;
 	passed.light = 0;
-	e = commit_numbers(conn, &passed);
+	/* If nothing can be written, the next start continues at the same revision. */
+	e = private_index_is_on() ? ERR_OK : commit_numbers(conn, &passed);
 	if (e)
 		return e;
 	log_info("deferred writes (light-writes) may have been lost when the server last stopped; "
@@ -141,6 +143,8 @@ enum err set_back_mend(struct conn *conn, struct seen *seen, int64_t newest,
 				"cannot advance the revision: %s. See the log for details",
 				err_text(e));
 	}
+	if (private_index_is_on()) /* The database may lack the new head. */
+		seen_close(seen);
 	seen_set(seen, numbers->identity.cluster_id, to ? to : newest);
 	return ERR_OK;
 }

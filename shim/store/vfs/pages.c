@@ -256,8 +256,10 @@ static int pages_shm_lock(sqlite3_file *file, int offset, int count, int flags)
 	if (wal)
 		wal_gather_end(wal);
 	code = wal_lock_change(&own->lock, own->real, offset, count, flags);
-	if (wal && code == SQLITE_OK && flags == (SQLITE_SHM_LOCK | SQLITE_SHM_EXCLUSIVE))
+	if (wal && code == SQLITE_OK && flags == (SQLITE_SHM_LOCK | SQLITE_SHM_EXCLUSIVE)) {
 		wal_gather_begin(wal, own->lock.index);
+		wal->is_refused = wal_lock_is_private(&own->lock);
+	}
 	if (own->wal)
 		own->wal->run = own->ours && own->lock.is_folding ? &own->run : NULL;
 	if (!own->lock.is_folding)

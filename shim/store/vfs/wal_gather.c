@@ -40,6 +40,8 @@ static int gather_write(sqlite3_file *file, const void *from, int size, sqlite3_
 
 	if (code != SQLITE_OK)
 		return code;
+	if (own->is_refused)
+		return SQLITE_FULL;
 	pulse_note_access(size);
 	if (pages) {
 		own->pages = pages;

@@ -42,6 +42,7 @@ struct wal_gather {
 	int read_error;		   /* set while a checkpoint must fail (wal_verify.h) */
 	bool is_durable;	   /* this connection has synced the WAL */
 	bool gathers;		   /* true from the write lock to the commit frame */
+	bool is_refused;	   /* the writes of this transaction fail as on a full disk */
 	bool commits;		   /* the next page belongs to the commit frame */
 };
 

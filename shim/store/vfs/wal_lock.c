@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/vfs/wal_lock.h"
 
+#include "shim/store/vfs/private_index.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <pthread.h>
@@ -68,8 +70,12 @@ static bool fill_holes(const struct wal_lock *own, volatile void *memory, int si
 int wal_lock_map(struct wal_lock *own, sqlite3_file *file, int region, int size, int extend,
 		 void volatile **ret_memory)
 {
-	int code = file->pMethods->xShmMap(file, region, size, extend, ret_memory);
+	int code;
 
+	if (!own->is_attached)
+		own->is_attached = private_index_attach(own->path);
+	code = own->is_attached ? private_index_map(file, region, size, extend, ret_memory)
+				: file->pMethods->xShmMap(file, region, size, extend, ret_memory);
 	if (code == SQLITE_OK && *ret_memory && !fill_holes(own, *ret_memory, size)) {
 		*ret_memory = NULL;
 		return SQLITE_FULL;
@@ -77,8 +83,14 @@ int wal_lock_map(struct wal_lock *own, sqlite3_file *file, int region, int size,
 	if (!region && code == SQLITE_OK)
 		own->index = *ret_memory;
 	/* The index grows with the WAL: where it cannot, the disk is as full as for the WAL. */
-	return code == SQLITE_IOERR_SHMSIZE && (errno == ENOSPC || errno == EDQUOT) ? SQLITE_FULL
-										    : code;
+	if (code != SQLITE_IOERR_SHMSIZE && code != SQLITE_IOERR_SHMOPEN)
+		return code;
+	return errno == ENOSPC || errno == EDQUOT ? SQLITE_FULL : code;
+}
+
+bool wal_lock_is_private(const struct wal_lock *own)
+{
+	return own->is_attached && private_index_is_on();
 }
 
 /* Where this process holds the lock, one of its connections after the other has it, and the file
@@ -123,6 +135,8 @@ int wal_lock_change(struct wal_lock *own, sqlite3_file *file, int offset, int co
 		return own->is_folding && flags == TAKE_ALONE
 			       ? take_while_folding(own, file, offset, count)
 			       : file->pMethods->xShmLock(file, offset, count, flags);
+	if (flags == TAKE_ALONE && count == 1 && wal_lock_is_private(own)) /* not a recovery */
+		return SQLITE_BUSY;
 	code = change_fold(own, file, count, flags);
 	own->is_folding = code == SQLITE_OK && flags == TAKE_ALONE;
 	if (own->is_folding)
@@ -147,6 +161,9 @@ int wal_lock_unmap(struct wal_lock *own, sqlite3_file *file, int remove)
 {
 	if (own->holds)
 		let_go(own, file);
+	if (own->is_attached)
+		private_index_detach();
+	own->is_attached = false;
 	own->index = NULL;
 	return file->pMethods->xShmUnmap(file, remove);
 }
@@ -156,6 +173,8 @@ int wal_lock_hold(struct wal_lock *own, sqlite3_file *file)
 	int code = SQLITE_BUSY; /* somebody keeps the database from having a WAL */
 	bool is_held;
 
+	if (wal_lock_is_private(own))
+		return private_index_hold();
 	pthread_mutex_lock(&holders_lock);
 	is_held = holder_of(own->path);
 	if (own->index && !is_held)

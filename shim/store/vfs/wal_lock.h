@@ -28,6 +28,7 @@ struct wal_lock {
 	const volatile uint32_t *index; /* the first part of the WAL's index; NULL: not open */
 	uint32_t salts[2];		/* when the fold in progress began */
 	bool is_folding;
+	bool is_attached; /* to private_index.h */
 	/* Where this file holds the lock for the process; guarded by a lock in wal_lock.c. */
 	bool holds;
 	bool is_lent;
@@ -39,6 +40,9 @@ int wal_lock_map(struct wal_lock *own, sqlite3_file *file, int region, int size,
 		 void volatile **ret_memory);
 int wal_lock_change(struct wal_lock *own, sqlite3_file *file, int offset, int count, int flags);
 int wal_lock_unmap(struct wal_lock *own, sqlite3_file *file, int remove);
+
+/* Whether the index is private, so that the database must not change (private_index.h). */
+bool wal_lock_is_private(const struct wal_lock *own);
 
 /* Takes the lock for folding, for as long as the file is open; once it has been read from.  BUSY
  * while another process folds. */

@@ -110,13 +110,7 @@ check "and raises the alarm" [ "$(alarms)" = 1 ]
 rm "$disk/others"
 check "the alarm clears itself without any write" until_true 60 has_no_alarm
 
-# After a clean stop, a start needs space for the index of the WAL.
 stop TERM
-cat /dev/zero >"$disk/others" 2>/dev/null
-timeout 10 "$kedge" serve --data-dir "$disk/data" --listen-client-urls "$url" --advertise-client-urls "$url" 2>"$work/why"
-check "a start without any space ends with a status that systemd retries" [ $? = 1 ]
-check "and the message asks for space" grep -q 'the disk is full. Free some space' "$work/why"
-rm "$disk/others"
 
 mkdir "$work/few"
 mount -t tmpfs -o nr_inodes=1 none "$work/few"
