@@ -135,6 +135,9 @@ outputs:
         stalled, stalled-ms, stalled-why: >-
           The [cause of a stall](../how-to/manage-sites.md#fix-stalled-replication), its duration and an explanation
         waits-for: What replication is waiting for, such as free space at the peer
+        mismatched-keys: >-
+          Up to eight keys that [differ because of damage](../how-to/resolve-conflicts.md#settle-a-mismatch)
+        mismatches: For a site at another hub, the number of such keys
         too-large-for-peer: The key that is [too large for the peer](../alerts.md#kedgekeytoolarge)
         too-large-for-etcd: >-
           The number of objects that are [too large for the hub's etcd](../alerts.md#kedgeobjecttoolargeforetcd)
@@ -503,7 +506,7 @@ outputs:
         sites-offset, sites-next-offset: The offset of the request, and that of the next sites if there are more
         sites: Up to 500 sites, each with its name in `site`, its `troubles`, and the figures that it last reported
         status: >-
-          A site's state: `in sync`, `sending`, `stalled`, `disconnected` or `invited`
+          A site's state: `in sync`, `sending`, `mismatch`, `stalled`, `disconnected` or `invited`
         state: >-
           An older form of `status`: `even`, `sending`, `away` or `invited`
         versions: The releases that the site's machines run

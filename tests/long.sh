@@ -42,6 +42,7 @@ part health tests/faults/unattended/health.py build/kedge --long
 # shellcheck disable=SC2016
 part hub_addresses bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests/sync/hub/addresses.py build/kedge'
 part machine_reports bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests/sync/hub/machine_reports.py build/kedge'
+part mismatch bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub/mismatch.py build/kedge --long'
 part site_recovery bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub/recovery.py build/kedge --long'
 part problem_views tests/faults/unattended/views.py build/kedge --long
 part health_certificates tests/faults/unattended/certificates.py build/kedge --long

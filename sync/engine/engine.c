@@ -107,6 +107,8 @@ static void tick_peer(struct engine_peer *peer, int64_t now_ms)
 	int64_t every_ms = engine->config.compare_every_ms;
 
 	transfers_tick(peer);
+	if (peer->has_mismatches)
+		want_periodic(peer, GROUP_CORE);
 	for (int group = 0; group < GROUPS; group++) {
 		struct pull *pull = &peer->pulls[group];
 

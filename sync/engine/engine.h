@@ -202,6 +202,7 @@ struct conflict_counts {
 	int64_t deletes;    /* ... of them those that wait because deleting them takes much along */
 	int64_t oversized;  /* ... and those that are too large for the hub's etcd */
 	int64_t unsendable; /* ... and those whose value at the hub is too large to be sent */
+	int64_t mismatched; /* ... and those that differ at the peer because of damage */
 	uint64_t closed;    /* siblings that went to the journal since the start */
 };
 

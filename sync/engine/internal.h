@@ -140,12 +140,14 @@ struct engine_peer {
 	bool is_hub;
 	char namespaces[COVER_BYTES_MAX + 1]; /* that it takes */
 	bool owes_introduction;
-	bool owes_answer; /* to its hello */
-	bool is_answered; /* since its introduction; until then, the peer drops our windows */
-	bool is_doubted;  /* another link has its identity; is_known only when that is gone */
-	bool is_copy;	  /* ... and shows that it is alive: owes an answer and a refusal */
-	bool has_copy;	  /* somebody came with its identity, and is another site now */
-	bool is_asked;	  /* for a sign of life */
+	bool owes_answer;     /* to its hello */
+	bool is_answered;     /* since its introduction; until then, the peer drops our windows */
+	bool is_doubted;      /* another link has its identity; is_known only when that is gone */
+	bool is_copy;	      /* ... and shows that it is alive: owes an answer and a refusal */
+	bool has_copy;	      /* somebody came with its identity, and is another site now */
+	bool is_asked;	      /* for a sign of life */
+	bool owes_mismatches; /* A resync has found new ones, and the peer is not told yet. */
+	bool has_mismatches;  /* The peer has found new ones, and no comparison has begun since. */
 	bool takes_health;
 	bool tells_gated;
 	bool shares_held;

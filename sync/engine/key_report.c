@@ -4,6 +4,7 @@
 #include "sync/engine/apply/oversize.h"
 #include "sync/engine/gate/ignore.h"
 #include "sync/engine/internal.h"
+#include "sync/ledger/mismatch_record.h"
 #include "sync/ledger/siblings.h"
 #include "sync/ledger/unsendable.h"
 
@@ -51,10 +52,11 @@ enum err engine_report_key(struct engine *engine, struct space_reader *reader,
 	ret_report->newest_revision = row.newest_revision;
 	ret_report->visible_revision = row.visible_revision;
 	scope_policy(scope, key, &ret_report->policy);
-	if (!row.found || !ret_report->in_scope)
+	if (!ret_report->in_scope)
 		return ERR_OK;
-	e = key_decode(engine->stamper, &row, arena, &meta, &ret_report->state);
-	if (!e)
+	if (row.found)
+		e = key_decode(engine->stamper, &row, arena, &meta, &ret_report->state);
+	if (!e) /* A mismatch may have no row. */
 		e = held_record_read(reader, key, arena, &ret_report->held);
 	ret_report->is_held = ret_report->held.why.size;
 	return e;
@@ -116,6 +118,7 @@ static bool count_held(void *context, struct bytes name, struct bytes value)
 			   (held.cause == HELD_BREAKER || held.cause == HELD_GUARDED);
 	counts->oversized += oversize_is_held(&held);
 	counts->unsendable += unsendable_is_held(&held);
+	counts->mismatched += mismatch_of(&held) != MISMATCH_NONE;
 	return true;
 }
 
@@ -159,17 +162,18 @@ enum err engine_conflicts(struct engine *engine, struct conflict_counts *ret_cou
 /* --- keys that `kedge status` names ----------------------------------------------------------- */
 
 struct key_naming {
+	bool (*wants)(const struct held_record *held);
 	shed_key_fn *fn;
 	void *context;
 	size_t left;
 };
 
-static bool name_unsendable(void *context, struct bytes key, struct bytes record)
+static bool name_key(void *context, struct bytes key, struct bytes record)
 {
 	struct key_naming *naming = context;
 	struct held_record held;
 
-	if (!held_record_decode(record, &held) || !unsendable_is_held(&held))
+	if (!held_record_decode(record, &held) || !naming->wants(&held))
 		return true;
 	naming->fn(naming->context, key);
 	return --naming->left > 0;
@@ -177,10 +181,21 @@ static bool name_unsendable(void *context, struct bytes key, struct bytes record
 
 enum err engine_unsendable_keys(struct engine *engine, shed_key_fn *fn, void *context)
 {
-	struct key_naming naming = {fn, context, SHED_KEYS_MAX};
+	struct key_naming naming = {unsendable_is_held, fn, context, SHED_KEYS_MAX};
 
-	return engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), name_unsendable,
-			      &naming);
+	return engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), name_key, &naming);
+}
+
+static bool is_mismatch(const struct held_record *held)
+{
+	return mismatch_of(held) != MISMATCH_NONE;
+}
+
+enum err engine_mismatched_keys(struct engine *engine, shed_key_fn *fn, void *context)
+{
+	struct key_naming naming = {is_mismatch, fn, context, SHED_KEYS_MAX};
+
+	return engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), name_key, &naming);
 }
 
 enum err engine_shed_keys(struct engine *engine, shed_key_fn *fn, void *context)

@@ -50,9 +50,11 @@ typedef bool record_visit_fn(void *context, struct bytes name, struct bytes valu
 enum err engine_records(struct space_reader *reader, enum record_kind kind, struct bytes from,
 			record_visit_fn *fn, void *context);
 
-/* Each visits at most SHED_KEYS_MAX keys: those whose value at the hub is too large to be sent, and
- * those whose conflicting versions recently went to the journal because they were too large. */
+/* Each visits at most SHED_KEYS_MAX keys: those whose value at the hub is too large to be sent,
+ * those that differ at the peer because of damage, and those whose conflicting versions recently
+ * went to the journal because they were too large. */
 enum err engine_unsendable_keys(struct engine *engine, shed_key_fn *fn, void *context);
+enum err engine_mismatched_keys(struct engine *engine, shed_key_fn *fn, void *context);
 enum err engine_shed_keys(struct engine *engine, shed_key_fn *fn, void *context);
 
 #endif

@@ -40,6 +40,7 @@ enum notice_kind {
 	NOTICE_NO_ROOM,		/* A full resync does not fit on the disk. */
 	NOTICE_OWNER_LOST,	/* An object is kept without its owner (lost_owner.h). */
 	NOTICE_OWNERS_BACK,	/* The controller manager has to restart (recovery.h). */
+	NOTICE_MISMATCH,	/* This server's data or the peer's is damaged (mismatch.h). */
 	NOTICE_KINDS
 };
 

@@ -108,6 +108,14 @@ const struct rules *rules_of_site(const struct sync_daemon *daemon, const struct
 	return daemon->rules[daemon->is_hub ? PROFILE_SHARED : daemon->identity.profile];
 }
 
+static void check_store(void *context)
+{
+	const struct sync_options *options = &((struct sync_daemon *)context)->options;
+
+	if (options->check_store)
+		options->check_store(options->health_context);
+}
+
 struct sync_site_config daemon_site_config(struct sync_daemon *daemon, struct daemon_site *site,
 					   const struct enrol_site *enrolled)
 {
@@ -117,6 +125,7 @@ struct sync_site_config daemon_site_config(struct sync_daemon *daemon, struct da
 		.database = daemon->database,
 		.is_hub = daemon->hub != NULL,
 		.compare_every_ms = daemon->options.compare_every_ms,
+		.check_store = check_store,
 		.context = daemon,
 		.deltas = daemon->deltas,
 		.chunks = &daemon->chunks,

@@ -38,6 +38,9 @@ struct sync_options {
 	bool events; /* Kubernetes Events on objects that two sides wrote apart */
 	/* How this server is, for its hub to know; called on the daemon's loop.  NULL: not told. */
 	void (*health)(void *context, struct health *ret_health);
+	/* Starts a complete check of the database, because sync has found signs of damage.  Called
+	 * on the daemon's loop, with health_context.  May be NULL. */
+	void (*check_store)(void *context);
 	void *health_context;
 };
 

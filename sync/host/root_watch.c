@@ -9,20 +9,28 @@
 
 #define FIRST_PAUSE_MS 30000
 
+/* A difference that lasts is logged once, and does not keep the comparisons frequent. */
 static void take_over(struct root_watch *watch, struct sync_conn *conn,
 		      const struct root_check *check)
 {
+	bool was_different = watch->wall_ms && !watch->is_equal;
+
 	conn->checks = check->count;
 	watch->wall_ms = daemon_wall_ms();
 	watch->is_equal = check->is_equal;
 	memcpy(watch->root, check->root, sizeof(watch->root));
-	if (check->is_equal)
+	if (check->is_equal || was_different)
 		return;
 	watch->pause_ms = FIRST_PAUSE_MS;
 	log_error("sync: the state hashes differ although both peers had received the same "
-		  "changes; the differences are being merged. Please report this bug with the logs "
-		  "of both peers",
+		  "changes. Run `kedge status` on both",
 		  LOG_STRING("peer", link_peer(conn->link)->name));
+}
+
+void root_watch_forget(struct root_watch *watch)
+{
+	watch->wall_ms = 0;
+	watch->pause_ms = FIRST_PAUSE_MS;
 }
 
 /* On a metered link, a reconnect does not cause further comparisons. */

@@ -14,5 +14,7 @@
 /* By the tick. */
 void root_watch_look(struct root_watch *watch, struct sync_conn *conn,
 		     const struct peer_status *status, int64_t every_ms);
+/* Discards a result that is outdated, and compares again soon. */
+void root_watch_forget(struct root_watch *watch);
 
 #endif

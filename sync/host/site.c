@@ -138,6 +138,10 @@ static void host_notice(void *context, const struct notice *notice)
 		site->config.conflict(site->config.context, site, notice->key);
 	if (notice->kind == NOTICE_OWNERS_BACK)
 		restart_request_write();
+	if (notice->kind == NOTICE_MISMATCH)
+		site->recount_tick = 0;
+	if (notice->kind == NOTICE_MISMATCH && site->config.check_store && !site->config.mirror)
+		site->config.check_store(site->config.context);
 	notice_record_loss(notice, site->config.data_dir);
 	notice_log(notice, site->name, conn ? link_peer(conn->link)->name : "");
 }
@@ -170,10 +174,9 @@ static bool look_at(struct sync_site *site, struct sync_conn *conn)
 		link_close(conn->link, "the other member of the site's pair is now the leader");
 	if (site->config.compare_every_ms)
 		root_watch_look(&site->counters.root, conn, status, site->config.compare_every_ms);
-	if (status->is_even) {
-		conn->was_even = true;
+	conn->was_even |= status->is_even;
+	if (status->is_even && !sync_site_has_mismatch(site))
 		site->counters.even_ms = daemon_wall_ms();
-	}
 	return status->is_even;
 }
 
@@ -208,6 +211,15 @@ static bool is_still(const struct sync_site *site, bool is_even)
 					   : is_even && site->conns.next->next == &site->conns;
 }
 
+void sync_site_recount(struct sync_site *site)
+{
+	bool had_mismatch = sync_site_has_mismatch(site);
+
+	engine_conflicts(site->engine, &site->counters.conflicts);
+	if (had_mismatch && !sync_site_has_mismatch(site))
+		root_watch_forget(&site->counters.root);
+}
+
 static void on_timer(struct loop_timer *timer)
 {
 	struct sync_site *site = container_of(timer, struct sync_site, timer);
@@ -219,7 +231,7 @@ static void on_timer(struct loop_timer *timer)
 	look_for_death(site);
 	if (site->ticks++ >= site->recount_tick) {
 		site->recount_tick = site->ticks + CONFLICTS_TICKS - 1;
-		engine_conflicts(site->engine, &site->counters.conflicts);
+		sync_site_recount(site);
 	}
 	list_for_each (node, &site->conns) {
 		struct sync_conn *conn = container_of(node, struct sync_conn, node);

@@ -68,6 +68,8 @@ struct sync_site_config {
 	void (*conflict)(void *context, struct sync_site *site, struct bytes key);
 	/* A peer of the name said how it is; NULL: nobody wants to know. */
 	void (*health)(void *context, const struct sync_conn *conn, const struct health *health);
+	/* The engine has found a mismatch (sync/engine/resync/mismatch.h); may be NULL. */
+	void (*check_store)(void *context);
 	/* Adds the owner's callbacks to those of the engine; may be NULL. */
 	void (*extend_host)(struct engine_host *host);
 	void *context;
@@ -184,6 +186,14 @@ bool sync_site_is_catching_up(const struct sync_site *site);
 
 /* --- what it knows ---------------------------------------------------------------------------- */
 
+/* Whether a key differs at the peer because of damage.  The two are then not in sync. */
+static inline bool sync_site_has_mismatch(const struct sync_site *site)
+{
+	return site->counters.conflicts.mismatched > 0;
+}
+
+/* Updates counters.conflicts. */
+void sync_site_recount(struct sync_site *site);
 void sync_site_head_moved(struct sync_site *site);
 /* Its next tick does all there is to do: for what is asked of its engine and waits for that. */
 void sync_site_stir(struct sync_site *site);

@@ -24,7 +24,7 @@ struct sync_conn *sync_site_conn(struct sync_site *site, const struct engine_pee
 
 void sync_site_stir(struct sync_site *site)
 {
-	if (site->is_still && !list_is_empty(&site->conns))
+	if (site->is_still && !list_is_empty(&site->conns) && !sync_site_has_mismatch(site))
 		site->counters.even_ms = daemon_wall_ms();
 	site->is_still = false;
 }

@@ -31,14 +31,16 @@ static void put_failure(struct out *out, const char *site, const char *why)
 			   ADVICE("kedge retries automatically; `kedge resume` retries now", site));
 }
 
-static const char *conn_status(const struct peer_status *status, bool is_stalled)
+static const char *conn_status(const struct sync_conn *conn, const struct peer_status *status)
 {
-	if (is_stalled)
+	if (conn->history->cause)
 		return "stalled";
 	if (!status->ready)
 		return "handshaking";
 	if (status->is_comparing)
 		return "full resync";
+	if (sync_site_has_mismatch(conn->site))
+		return "mismatch";
 	if (status->is_even)
 		return "in sync";
 	return status->has_more ? "receiving" : "sending";
@@ -58,7 +60,9 @@ static void put_conn(struct sync_daemon *daemon, struct out *out, const struct s
 {
 	struct peer_status status;
 
+	sync_site_recount(conn->site);
 	engine_peer_status(conn->peer, &status);
+	status.is_even &= !sync_site_has_mismatch(conn->site);
 	out_format(out, "link", "%s", link_peer(conn->link)->address);
 	out_time(out, "linked-since", conn->since_ms);
 	out_format(out, "state", "%s",
@@ -67,7 +71,7 @@ static void put_conn(struct sync_daemon *daemon, struct out *out, const struct s
 		   : status.is_even	 ? "even"
 		   : status.has_more	 ? "receiving"
 					 : "sending");
-	out_format(out, "status", "%s", conn_status(&status, conn->history->cause));
+	out_format(out, "status", "%s", conn_status(conn, &status));
 	if (!status.is_even && daemon->hooks.is_peer_full(daemon, conn))
 		out_format(out, "waits-for", "free space at the peer, whose disk or quota is full");
 	if (status.too_large[0]) /* the log has cause and mend */
@@ -103,6 +107,8 @@ static void put_conflicts(struct out *out, struct daemon_site *site)
 	out_number(out, "held", counts.held);
 	if (counts.oversized)
 		out_number(out, "too-large-for-etcd", counts.oversized);
+	if (counts.mismatched)
+		put_keys(out, "mismatched-keys", site->site->engine, engine_mismatched_keys);
 	if (counts.unsendable)
 		put_keys(out, "too-large-for-sync", site->site->engine, engine_unsendable_keys);
 	put_keys(out, "conflicts-too-large", site->site->engine, engine_shed_keys);
@@ -295,13 +301,13 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 static void put_brief_conn(struct out *out, const struct sync_conn *conn)
 {
 	bool is_in_sync = conn->was_even && !conn->status.is_transferring &&
-			  conn->history->lag_ms < BRIEF_LAG_MS;
+			  conn->history->lag_ms < BRIEF_LAG_MS &&
+			  !sync_site_has_mismatch(conn->site);
 
 	out_format(out, "link", "%s", link_peer(conn->link)->address);
 	out_time(out, "linked-since", conn->since_ms);
 	out_format(out, "state", "linked");
-	out_format(out, "status", "%s",
-		   is_in_sync ? "in sync" : conn_status(&conn->status, conn->history->cause));
+	out_format(out, "status", "%s", is_in_sync ? "in sync" : conn_status(conn, &conn->status));
 	if (conn->history->cause)
 		out_format(out, "stalled", "%s", stall_cause_name(conn->history->cause));
 	if (conn->status.too_large[0])
@@ -339,6 +345,8 @@ static void put_brief(struct out *out, struct daemon_site *site)
 		out_format(out, "namespaces", "%s", engine_namespaces(site->site->engine));
 	if (counters->conflicts.deletes)
 		out_number(out, "deletions-pending", counters->conflicts.deletes);
+	if (counters->conflicts.mismatched)
+		out_number(out, "mismatches", counters->conflicts.mismatched);
 	if (counters->conflicts.oversized)
 		out_number(out, "too-large-for-etcd", counters->conflicts.oversized);
 	if (engine_unreplicated(site->site->engine))

@@ -34,6 +34,8 @@ static enum card_state state_of(struct daemon_site *site, const struct sync_conn
 		return site->enrolled.state == SITE_INVITED ? CARD_INVITED : CARD_AWAY;
 	if (site->site->counters.conflicts.deletes)
 		return CARD_DELETES_HELD;
+	if (sync_site_has_mismatch(site->site))
+		return CARD_MISMATCH;
 	if (site->site->counters.conflicts.oversized)
 		return CARD_OBJECTS_TOO_LARGE;
 	if (conn->status.is_transferring)

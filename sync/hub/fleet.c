@@ -103,7 +103,7 @@ static void look_at(struct fleet *fleet, const struct sync_conn *conn)
 		return;
 	site->is_linked = true;
 	site->has_too_large_key = conn->status.too_large[0];
-	site->is_even = conn->status.is_even;
+	site->is_even = conn->status.is_even && !sync_site_has_mismatch(conn->site);
 	site->seen_ms = daemon_wall_ms();
 	site->lag_revisions = conn->status.lag_revisions;
 	site->lag_ms = conn->history->lag_ms;
@@ -147,6 +147,7 @@ const struct fleet_site *fleet_refresh(struct fleet *fleet, const struct daemon_
 		site->is_engine_dead = !served->is_removed && sync_site_failure(engine);
 		site->has_other_hash =
 			engine->counters.root.wall_ms && !engine->counters.root.is_equal;
+		site->mismatches = engine->counters.conflicts.mismatched;
 		site->held_deletes = engine->counters.conflicts.deletes;
 		held_summary_of(engine->engine, &site->holds);
 		site->is_linked = site->is_linked_elsewhere = site->is_elsewhere = false;

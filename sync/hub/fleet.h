@@ -41,6 +41,7 @@ struct fleet_site {
 	const char *refusal;	       /* at a site: the daemon's refusal_text() */
 	struct reported_card reported; /* while this hub does not serve it */
 	int64_t held_deletes;	       /* of its twin here: they wait for a person */
+	int64_t mismatches;	       /* keys that differ because of damage */
 	int64_t lag_revisions;
 	int64_t lag_ms;
 	int64_t oversized;	   /* objects that are too large for the hub's etcd */

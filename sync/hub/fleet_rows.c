@@ -43,6 +43,7 @@ static void read_health(struct fleet_site *site, const json_t *row)
 static void read_row(struct fleet_site *site, const json_t *row)
 {
 	site->held_deletes = object_json_integer(row, "deletions-pending");
+	site->mismatches = object_json_integer(row, "mismatches");
 	site->oversized = object_json_integer(row, "too-large-for-etcd");
 	site->unreplicated = object_json_integer(row, "not-replicated");
 	site->has_other_hash = object_json_is(row, "roots", "DIFFERENT");

@@ -16,6 +16,10 @@
 /* The table's row, with commands that name the site. */
 #define ADDRESSED(id, site) problem_of(id, ADVICE(problem_kinds[id].remedy, (site)->enrolled.name))
 
+#define MISMATCH_REMEDY \
+	"Both servers check their databases, and a damaged one repairs itself. If this problem " \
+	"stays, run `kedge pending list`, and approve or reject each object."
+
 static struct problem with_condition(enum problem_id id, const char *condition)
 {
 	struct problem problem = problem_of(id, NULL);
@@ -77,7 +81,15 @@ static void add_replication(const struct fleet_site *site, struct problems *prob
 	if (site->is_linked && site->has_too_large_key)
 		problems_raise(problems, PROBLEM_KEY_TOO_LARGE,
 			       "An object is too large for the peer and is not replicated.");
-	if (site->has_other_hash)
+	if (site->mismatches)
+		problems_report(
+			problems,
+			problem_of(PROBLEM_SITES_DIFFER,
+				   ADVICE(MISMATCH_REMEDY, site->enrolled.name)),
+			"The hub's or the site's database is damaged. Objects that differ: %" PRId64
+			".",
+			site->mismatches);
+	else if (site->has_other_hash)
 		problems_raise(problems, PROBLEM_SITES_DIFFER,
 			       "The hub and the site received the same writes, but their state "
 			       "hashes differ.");

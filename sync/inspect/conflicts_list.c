@@ -5,6 +5,7 @@
 #include "sync/inspect/internal.h"
 
 #include "sync/inspect/pending_at_site.h"
+#include "sync/ledger/mismatch_record.h"
 #include "sync/ledger/siblings.h"
 
 #include <stdio.h>
@@ -179,7 +180,12 @@ static bool visit_held(void *context, struct bytes key, struct bytes record)
 	out_bytes(out, "state", BYTES_LITERAL("held"));
 	out_bytes(out, "key", reply_key_text(reply, key));
 	out_time(out, "since", held.since_ms);
-	if (held.cause != HELD_UNFIT)
+	if (mismatch_of(&held))
+		out_format(out, "approve", "%s",
+			   objects_change((struct shown[]){
+				   {.present = mismatch_of(&held) != MISMATCH_ONLY_AT_PEER},
+				   mismatch_peer_version(&held)}));
+	else if (held.cause != HELD_UNFIT)
 		out_bytes(out, "approve",
 			  held.deletes	   ? BYTES_LITERAL("deletes it")
 			  : held.view.size ? BYTES_LITERAL("changes it")

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* objects.c - two versions of one object beside each other, field by field. */
 #include "sync/inspect/internal.h"
+#include "sync/ledger/mismatch_record.h"
 
 /* What apiservers keep account with; but a deletion, and another object, are news. */
 static bool is_account(const struct column_id *id)
@@ -99,7 +100,8 @@ bool objects_of_held(struct reply *reply, const struct key_report *report,
 					     &visible)))
 		return false;
 	ret_shown[0] = (struct shown){report->live, report->value, NULL};
-	ret_shown[1] = (struct shown){visible.present, visible.value, NULL};
+	ret_shown[1] = mismatch_of(&report->held) ? mismatch_peer_version(&report->held)
+						  : visible_shown(&visible);
 	return true;
 }
 

@@ -8,6 +8,7 @@
 #include "sync/inspect/internal.h"
 #include "sync/inspect/pending_at_site.h"
 #include "sync/ledger/former_owners.h"
+#include "sync/ledger/mismatch_record.h"
 #include "sync/ledger/unsendable.h"
 #include "sync/rules/site_secrets.h"
 
@@ -16,7 +17,7 @@ static bool look_at_held(struct reply *reply, struct key_report *ret_report)
 	if (!reply_look(reply, ret_report) ||
 	    (!ret_report->is_held && pending_at_site_redirect(reply)))
 		return false;
-	if (!ret_report->found)
+	if (!ret_report->found && !ret_report->is_held)
 		reply_no_key(reply);
 	else if (!ret_report->is_held)
 		reply_fail(reply, "`kedge pending list` shows the pending changes",
@@ -63,12 +64,17 @@ struct judging {
 };
 
 /* Whether --all skips the change.  An approval would discard the only copy of a value that is too
- * large for sync, or replace the keys of the site's k3s. */
+ * large for sync, or replace the keys of the site's k3s.  Of a mismatch, --all only keeps an object
+ * that one side lacks, because any other decision may discard the only intact copy. */
 static bool needs_its_key(const struct reply *reply, struct bytes key,
 			  const struct held_record *held)
 {
+	bool approves = reply->judging->verdict == VERDICT_APPROVE;
+	enum mismatch_kind mismatch = mismatch_of(held);
+
 	return ignore_is_reason(held->why) || unsendable_is_held(held) ||
-	       (reply->judging->verdict == VERDICT_APPROVE && held->cause == HELD_UNFIT &&
+	       (mismatch && mismatch != (approves ? MISMATCH_ONLY_AT_PEER : MISMATCH_ONLY_HERE)) ||
+	       (approves && held->cause == HELD_UNFIT &&
 		rule_is_bootstrap(rules_find(reply->scope->view.rules, key)));
 }
 

@@ -12,7 +12,7 @@ const char *const card_states[CARD_STATES] = {
 	[CARD_IN_SYNC] = "InSync",  [CARD_DELETES_HELD] = "DeletesHeld",
 	[CARD_FAILED] = "Failed",   [CARD_REMOVED] = "Removed",
 	[CARD_STALLED] = "Stalled", [CARD_OBJECTS_TOO_LARGE] = "ObjectsTooLarge",
-	[CARD_UNKNOWN] = "Unknown",
+	[CARD_UNKNOWN] = "Unknown", [CARD_MISMATCH] = "Mismatch",
 };
 
 /* What a state means, and the verb for a person at the hub who wants another. */
@@ -43,6 +43,9 @@ static const struct {
 	[CARD_OBJECTS_TOO_LARGE] = {"Some objects are too large for the hub's etcd and were set "
 				    "aside. All other objects replicate",
 				    "pending list"},
+	[CARD_MISMATCH] = {"Some objects differ because the site's or the hub's database is "
+			   "damaged. All other objects replicate",
+			   "pending list"},
 };
 
 static void say(const struct site_card *card, char text[MESSAGE_BYTES])

@@ -38,6 +38,7 @@ enum card_state {
 	CARD_STALLED,		/* it connects, but replication makes no progress */
 	CARD_OBJECTS_TOO_LARGE, /* for the hub's etcd; all others replicate */
 	CARD_UNKNOWN,		/* there is no current report from a hub that serves it */
+	CARD_MISMATCH,		/* some keys differ because of damage; all others replicate */
 	CARD_STATES
 };
 

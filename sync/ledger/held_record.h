@@ -39,7 +39,7 @@ struct held_record {
 	 * They read `with` of every GUARDED record, so its list is in the record needs:KEY, which
 	 * only held_record_get() and held_record_read_needs() read. */
 	struct bytes prerequisites;
-	struct bytes view; /* sync/merge/meta.h, beside no value */
+	struct bytes view; /* sync/merge/meta.h, beside no value.  UNFIT: mismatch_record.h */
 };
 
 bool held_record_decode(struct bytes record, struct held_record *ret_held);

@@ -26,6 +26,7 @@
  *   held/KEY                    merged but not shown, and why
  *   needs:KEY                   the prerequisites of a guarded deletion (held_record.h)
  *   withdrawn:KEY               protections that have ended here, but not at the peer (withdrawn.h)
+ *   stopped:KEY                 a rule change has stopped the replication of the key (show.c)
  *   former-owners               the owners that objects have lost (former_owners.h)
  *   breaker                     the deletes that peers have brought lately (breaker.h)
  *   site-holds                  at a hub: the site's held changes, and decisions (site_holds.h)
@@ -81,6 +82,7 @@ enum record_kind {
 	RECORD_STAGED,
 	RECORD_NEEDS,
 	RECORD_INTACT,
+	RECORD_STOPPED,
 	RECORD_WITHDRAWN
 };
 

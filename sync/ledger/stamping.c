@@ -5,6 +5,7 @@
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/journal.h"
 #include "sync/ledger/key.h"
+#include "sync/ledger/mismatch_record.h"
 #include "sync/ledger/mistakes.h"
 #include "sync/ledger/row_meta.h"
 #include "sync/ledger/service_token.h"
@@ -106,6 +107,9 @@ static enum err find_view(struct stamping *stamping)
 	enum err e = held_record_get(stamper, stamping->apply, stamping->row->key, &stamping->held);
 
 	stamping->known = stamping->old;
+	/* The peer may lack the old birth or some of its fields, so the write is a new birth. */
+	if (mismatch_of(&stamping->held))
+		stamping->policy.policy.update_wins = true;
 	if (e || stamping->held.cause == HELD_UNFIT || stamping->closes ||
 	    mistake(&stamper->config, MISTAKE_SEES_ALL)) {
 		stamping->held.cause = HELD_UNFIT;

@@ -296,5 +296,6 @@ static const struct message_field entry_parts[] = {
 	[11] = PART(BOOL, entry, is_private),
 	[12] = PART(BYTES, entry, unseen),
 	[13] = PART(BOOL, entry, is_deferred),
+	[14] = PART(BOOL, entry, is_mismatch),
 };
 const struct message_field entry_part = TABLE(0, entry_parts);

@@ -224,6 +224,7 @@ static const struct message_field session_fetch[] = {
 	[4] = PART(U64, session_fetch, from),
 	[5] = PART(BOOL, session_fetch, takes_private),
 	[6] = PART(BOOL, session_fetch, defers_large),
+	[7] = PART(BOOL, session_fetch, takes_mismatches),
 };
 
 static const struct message_field segment[] = {
@@ -242,6 +243,7 @@ static const struct message_field segment_ack[] = {
 
 static const struct message_field session_close[] = {
 	[1] = PART(U64, session_close, session),
+	[2] = PART(BOOL, session_close, has_mismatches),
 };
 
 static const struct message_field refuse[] = {

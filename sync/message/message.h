@@ -61,10 +61,11 @@ struct entry {
 	uint64_t *claims; /* by id, out of the message's table */
 	size_t claim_count;
 	int64_t revision; /* of the sender's newest transaction that touched it: those of one */
-	/* In pages: the sender's clients write the key since it no longer travels.  What the asker
-	 * has of it stays, and the rest of the entry is empty. */
+	/* In pages: the sender says nothing about the key, for example because it does not
+	 * replicate it.  The asker keeps what it has, and the rest of the entry is empty. */
 	bool is_private;
 	bool is_deferred; /* With is_private: the key is large, and is to be fetched last. */
+	bool is_mismatch; /* In pages: see sync/engine/resync/mismatch.h. */
 	/* Digests of the key's values in the sender's journal (sync/ledger/unseen.h). */
 	struct bytes unseen;
 };
@@ -146,6 +147,7 @@ struct session_fetch {
 	uint64_t from;
 	bool takes_private; /* entries; older sites do not say so */
 	bool defers_large;
+	bool takes_mismatches;
 };
 
 struct session_page {
@@ -165,6 +167,7 @@ struct session_page {
 
 struct session_close {
 	uint64_t session;
+	bool has_mismatches;
 };
 
 enum refusal {

@@ -44,7 +44,7 @@ static int64_t lag_ms(const struct sync_site *site, const struct sync_conn *conn
 }
 
 METRIC_VALUE(connected, conn != NULL)
-METRIC_VALUE(even, conn && status->is_even)
+METRIC_VALUE(even, conn && status->is_even && !sync_site_has_mismatch(site->site))
 METRIC_VALUE(lag_revisions, status->lag_revisions)
 METRIC_VALUE(lag_seconds, (double)lag_ms(site->site, conn) / 1000)
 METRIC_VALUE(last_even, (double)site->site->counters.even_ms / 1000)

@@ -195,6 +195,9 @@ static void host_notice(void *context, const struct notice *notice)
 	};
 	struct sim_site *site = context;
 
+	if (notice->kind == NOTICE_MISMATCH)
+		world_fail(site->world, "I26", "%s reports damage to %.*s: %s", site_name(site),
+			   (int)notice->key.size, (const char *)notice->key.data, notice->text);
 	if (notice->kind == NOTICE_ROLLBACK)
 		undo_begins(site);
 	if (seen[notice->kind])

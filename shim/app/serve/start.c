@@ -75,6 +75,11 @@ static void get_health(void *context, struct health *ret_health)
 	ret_health->problems = bytes_of_string(program->reported_problems.text);
 }
 
+static void check_store(void *context)
+{
+	verifier_request(((struct program *)context)->verifier);
+}
+
 static bool open_sync(struct program *program)
 {
 	const struct config *config = &program->config;
@@ -94,6 +99,7 @@ static bool open_sync(struct program *program)
 		.events = config->sync_events,
 		.accepts_hub_decisions = config->sync_hub_decisions,
 		.health = get_health,
+		.check_store = check_store,
 		.health_context = program,
 	};
 	enum err e = database ? sync_daemon_new(&options, &program->sync, program->problem)

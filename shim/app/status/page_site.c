@@ -14,7 +14,7 @@ static const char *class_of(const char *state)
 {
 	if (!strcmp(state, "in sync"))
 		return "good";
-	if (!strcmp(state, "stalled"))
+	if (!strcmp(state, "stalled") || !strcmp(state, "mismatch"))
 		return "bad";
 	return !strcmp(state, "disconnected") ? "warn" : "";
 }

@@ -57,6 +57,8 @@ static const char *status_of(const struct fleet_site *site)
 		return "stalled";
 	if (!site->is_linked)
 		return "disconnected";
+	if (site->mismatches)
+		return "mismatch";
 	return site->is_even ? "in sync" : "sending";
 }
 

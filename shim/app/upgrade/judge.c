@@ -33,9 +33,12 @@ static void read_problems(const json_t *list, char names[UPGRADE_TEXT_BYTES])
 	}
 }
 
-/* A busy site is seldom in sync at the moment of a check.  No process inherits `last-even`. */
+/* A busy site is seldom in sync at the moment of a check.  No process inherits `last-even`.
+ * A mismatch is damage to the data, which a return to the old release would not repair. */
 static bool keeps_up(const json_t *hub)
 {
+	if (object_json_is(hub, "status", "mismatch"))
+		return object_json_integer(hub, "lag-ms") < HUB_LAG_MS_MAX;
 	if (object_json_is(hub, "status", "sending") || object_json_is(hub, "status", "receiving"))
 		return json_object_get(hub, "last-even") &&
 		       object_json_integer(hub, "lag-ms") < HUB_LAG_MS_MAX;

@@ -94,6 +94,18 @@ enum err decide_anew(struct engine *engine, struct space_apply *apply, struct de
 	return decide_write(engine, apply, decision, &row, !row.live);
 }
 
+enum err decide_value(struct engine *engine, struct open_key *open, struct shown value)
+{
+	const struct decision decision = {
+		.key = open->key, .value = value.value, .closes = {.all = true, .birth = true}};
+	enum err e = space_next_revision(open->apply);
+
+	if (e)
+		return e;
+	return value.present ? put(engine, open->apply, &decision, &open->row, &open->arena)
+			     : decide_write(engine, open->apply, &decision, &open->row, true);
+}
+
 enum err decide_delete(struct engine *engine, struct space_apply *apply, struct bytes key)
 {
 	const struct decision decision = {.key = key, .is_automatic = true};

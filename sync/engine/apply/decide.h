@@ -11,7 +11,7 @@
 #define SYNC_ENGINE_DECIDE_H
 
 #include "sync/engine/engine.h"
-#include "sync/ledger/space.h"
+#include "sync/ledger/key.h"
 #include "sync/merge/visible.h"
 
 enum decision_kind {
@@ -40,6 +40,8 @@ enum err engine_decide(struct engine *engine, const struct decision *decision, d
 
 /* That the key is as clients see it now, or deleted: a write of a revision of its own. */
 enum err decide_anew(struct engine *engine, struct space_apply *apply, struct decision *decision);
+/* On the writer: replaces all versions of the key, or deletes it, at a revision of its own. */
+enum err decide_value(struct engine *engine, struct open_key *open, struct shown value);
 /* On the writer: deletes the key as a client would, at a revision of its own. */
 enum err decide_delete(struct engine *engine, struct space_apply *apply, struct bytes key);
 

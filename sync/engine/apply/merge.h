@@ -15,8 +15,9 @@
 struct merge_counts {
 	unsigned wildcards;
 	unsigned clocks_ahead;
-	unsigned overflows; /* keys whose row differs from what the sender has: overflow.h */
-	unsigned private;   /* entries that one of the two sites keeps to itself */
+	unsigned overflows;  /* keys whose row differs from what the sender has: overflow.h */
+	unsigned mismatches; /* that have got a record: mismatch.h */
+	unsigned private;    /* entries that one of the two sites keeps to itself */
 };
 
 /* What became of a key, for the host to tell. */

@@ -223,6 +223,8 @@ enum err merge_job_finish(struct merge_job *job, enum err e)
 	if (job->gains_claims)
 		claims_move(&job->known, &engine->claims);
 	report_notices(engine, job->job.peer, merge);
+	if (job->job.peer && merge->session && merge->counts.mismatches)
+		job->job.peer->owes_mismatches = true;
 	if (merge->session) /* A reveal completes deletions after its last commit. */
 		return ERR_OK;
 	for (size_t i = 0; i < merge->written_count; i++)

@@ -8,6 +8,7 @@
 #include "sync/engine/recovery/lost_value.h"
 #include "sync/engine/recovery/recovery.h"
 #include "sync/engine/resync/cover.h"
+#include "sync/engine/resync/mismatch.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/ledger/journal.h"
 #include "sync/ledger/key.h"
@@ -29,7 +30,7 @@ struct one {
 	struct vector there_claims;
 	struct vector proven; /* replaces this site's vector if is_recovered */
 	bool is_recovered;
-	bool stays_lost;
+	bool is_skipped;     /* The key keeps its placeholder, or is a mismatch. */
 	struct dot *unknown; /* touches that this site had not heard of */
 	size_t unknown_count;
 	bool changed;
@@ -77,7 +78,7 @@ static enum err find_contexts(struct one *one, const struct state *theirs)
 		e = lost_value_check(
 			merge,
 			&(struct lost_value){&one->row, one->here.vector, one->entry, theirs},
-			&one->stays_lost);
+			&one->is_skipped);
 	one->is_recovered |= one->row.is_lost;
 	takes_back |= one->row.is_lost;
 	if (!knows || takes_back)
@@ -212,16 +213,18 @@ static enum err merge_states(struct one *one)
 	struct merge *merge = one->merge;
 	struct key_policy policy;
 	struct state theirs;
-	struct side a = {&one->old, &one->here}, b = {&theirs, &one->there};
+	const struct mismatch_key key = {
+		one->entry, &one->row,	 {&one->old, &one->here}, {&theirs, &one->there},
+		&one->here, &one->merged};
 	enum err e = read_states(one, &theirs);
 
 	if (!e)
 		e = find_contexts(one, &theirs);
-	if (e || one->stays_lost)
+	if (!e && !one->is_skipped)
+		e = mismatch_merge(merge, &key, &one->is_skipped);
+	if (e || one->is_skipped)
 		return e;
-	e = state_merge(&a, &b, &merge->arena, &one->merged);
-	if (!e)
-		e = note_touches(one);
+	e = note_touches(one);
 	if (!e)
 		e = note_ended(one, &theirs);
 	if (!e && !one->is_recovered)
@@ -429,7 +432,7 @@ static enum err merge_one(struct one *one)
 
 	if (!e)
 		note_claims(one);
-	if (e || one->stays_lost ||
+	if (e || one->is_skipped ||
 	    (!one->changed && !one->is_shed && !one->unknown_count && !one->claims_more &&
 	     !(one->entry->wildcard && merge->grew)))
 		return e;

@@ -12,12 +12,17 @@
  * A key that did not travel before and does now is a write of now, with a dot of its own: the
  * revision at which it was written counts as seen in the vectors of others, who never saw it, and a
  * comparison would take it for one that they have deleted.  What a client writes before its turn
- * has come is a create for the same reason (stamper_begins()). */
+ * has come is a create for the same reason (stamper_begins()).
+ *
+ * A key that stops replicating gets the record stopped:KEY.  If it is gone when it replicates
+ * again, its deletion gets a dot.  Otherwise the peer's copy would be a mismatch (mismatch.h). */
+#include "sync/engine/apply/decide.h"
 #include "sync/engine/apply/overlay.h"
 #include "sync/engine/gate/gate.h"
 #include "sync/engine/key_report.h"
 #include "sync/engine/pass.h"
 #include "sync/engine/resync/cover.h"
+#include "sync/ledger/mismatch_record.h"
 #include "sync/rules/site_secrets.h"
 
 #include <stdlib.h>
@@ -125,8 +130,37 @@ enum err shown_load(struct engine *engine)
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
+/* No resync can end the mismatch of a key that does not replicate. */
+static enum err note_stopped(struct open_key *open)
+{
+	struct held_record held;
+	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
+
+	if (!e && mismatch_of(&held))
+		e = held_record_drop(open->stamper, open->apply, open->key);
+	return e ? e : record_put_number(open->apply, record_of_key(RECORD_STOPPED, open->key), 1);
+}
+
 static enum err show_one(struct pass *pass, struct open_key *open)
 {
+	struct record_name name = record_of_key(RECORD_STOPPED, open->key);
+	struct bytes value;
+	enum group group;
+	bool was_stopped;
+	enum err e;
+
+	if (!scope_has(open->stamper->scope, open->key, &group))
+		return note_stopped(open);
+	e = space_get_state(open->apply, name, &was_stopped, &value);
+	if (!e && was_stopped)
+		e = space_delete_state(open->apply, name);
+	if (!e && was_stopped)
+		e = key_read_state(open, NULL);
+	if (e)
+		return e;
+	/* In a stale group, the key may be lost or not fetched yet. */
+	if (was_stopped && !open->row.live && !open->state.count && !cover_is_mute(pass->engine))
+		return decide_delete(pass->engine, open->apply, open->key);
 	return show_key(pass->engine, open, false);
 }
 
@@ -155,14 +189,25 @@ static void show_done(struct pass *pass, enum err e)
 }
 
 /* Whether the key is to be looked at under the new rules.  Rows from before sync was on are told
- * anew, too, where nobody knows the rules of before. */
+ * anew, too, where nobody knows the rules of before.  A hub on etcd records no stopped keys,
+ * because it does not load them, and would later take them for deleted. */
 static bool is_wanted(const struct pass *pass, const struct keys_row *row)
 {
 	const struct stamper *stamper = pass->engine->stamper;
 	enum group group;
 
-	return scope_has(stamper->scope, row->key, &group) &&
-	       (row->meta.size || (row->live && stamper_begins(stamper, row->key, row->meta)));
+	if (!scope_has(stamper->scope, row->key, &group))
+		return row->live && row->meta.size && !pass->engine->config.one_change;
+	return row->meta.size || (row->live && stamper_begins(stamper, row->key, row->meta));
+}
+
+static bool add_stopped(void *context, struct bytes key, struct bytes value)
+{
+	struct pass *pass = context;
+	enum group group;
+
+	(void)value;
+	return !scope_has(pass->engine->stamper->scope, key, &group) || pass_add(pass, key);
 }
 
 static void show_keys(struct engine *engine)
@@ -170,9 +215,12 @@ static void show_keys(struct engine *engine)
 	static const struct pass_steps steps = {
 		.key = show_one, .end = end_show, .done = show_done};
 	struct pass *pass = pass_new(engine, &steps, sizeof(*pass));
+	enum err e;
 
-	if (pass)
-		pass_end(pass, pass_add_range(pass, PASS_ALL, PASS_ALL, is_wanted));
+	if (!pass)
+		return;
+	e = engine_records(&engine->reader, RECORD_STOPPED, bytes_of(NULL, 0), add_stopped, pass);
+	pass_end(pass, e ? e : pass_add_range(pass, PASS_ALL, PASS_ALL, is_wanted));
 }
 
 /* --- the scope -------------------------------------------------------------------------------- */

@@ -9,6 +9,7 @@
 #include "sync/engine/gate/reads.h"
 #include "sync/engine/recovery/recovery.h"
 #include "sync/ledger/former_owners.h"
+#include "sync/ledger/mismatch_record.h"
 #include "sync/ledger/unsendable.h"
 #include "sync/rules/gates.h"
 #include "sync/rules/site_secrets.h"
@@ -415,7 +416,7 @@ enum err gate_keeps(const struct open_key *open, bool *ret_keeps)
 	struct held_record held;
 	enum err e = held_record_get(stamper, open->apply, open->key, &held);
 
-	*ret_keeps = dependent_is_held(&held);
+	*ret_keeps = dependent_is_held(&held) || mismatch_of(&held);
 	if (e || !held.why.size || *ret_keeps)
 		return e;
 	e = reads_keeps(stamper, open->apply, &held, ret_keeps);

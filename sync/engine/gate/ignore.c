@@ -2,6 +2,7 @@
 #include "sync/engine/gate/ignore.h"
 
 #include "sync/engine/apply/oversize.h"
+#include "sync/ledger/mismatch_record.h"
 #include "sync/ledger/twin_writes.h"
 #include "sync/ledger/unsendable.h"
 #include "sync/rules/site_secrets.h"
@@ -119,7 +120,7 @@ enum err ignore_held(struct open_key *open, const struct visible *visible)
 	struct held_record held;
 	enum err e = held_record_get(stamper, open->apply, open->key, &held);
 
-	if (e || held.cause != HELD_UNFIT || ignore_is_reason(held.why))
+	if (e || held.cause != HELD_UNFIT || ignore_is_reason(held.why) || mismatch_of(&held))
 		return e;
 	ignore_unfit(stamper->scope, open->key, &open->state,
 		     shown_equal(visible_shown(visible), key_shown(&open->row)), &held);

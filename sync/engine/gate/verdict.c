@@ -4,6 +4,7 @@
 #include "sync/engine/apply/decide.h"
 #include "sync/engine/gate/gate.h"
 #include "sync/engine/gate/held_index.h"
+#include "sync/ledger/mismatch_record.h"
 
 #include <assert.h>
 
@@ -24,12 +25,16 @@ struct verdict_job {
 enum err verdict_apply(struct engine *engine, enum verdict verdict, struct open_key *open)
 {
 	struct decision no = {.key = open->key, .closes = {.all = true}};
-	enum err e;
+	struct held_record held;
+	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
 
 	/* A person's word, whoever wrote what it is about. */
-	e = space_note(open->apply, open->key);
+	if (!e)
+		e = space_note(open->apply, open->key);
 	if (e)
 		return e;
+	if (verdict == VERDICT_APPROVE && mismatch_of(&held))
+		return decide_value(engine, open, mismatch_peer_version(&held));
 	return verdict == VERDICT_APPROVE ? show_key(engine, open, true)
 					  : decide_anew(engine, open->apply, &no);
 }

@@ -3,6 +3,7 @@
  *
  * Approved, a key is shown by what is known of it.  Rejected, what clients see here is written as
  * the newest, so it holds at all sites; a key that clients do not see is deleted everywhere.
+ * The approval of a mismatch (sync/engine/resync/mismatch.h) writes the peer's version.
  *
  * Threads: the engine's; the callback comes from there, when the verdict is durable, or with
  * STOPPED when the engine ends before.

@@ -3,6 +3,7 @@
 #include "sync/engine/incarnation/horizon.h"
 #include "sync/engine/recovery/recovery.h"
 #include "sync/engine/resync/cover.h"
+#include "sync/engine/resync/mismatch.h"
 #include "sync/engine/resync/rollback.h"
 #include "sync/ledger/unseen.h"
 
@@ -99,6 +100,7 @@ void answer_closed(struct engine_peer *peer, const struct session_close *closed)
 {
 	if (!peer->answering || peer->answering->number != closed->session)
 		return;
+	peer->has_mismatches |= closed->has_mismatches;
 	if (!peer->answering->is_stuck)
 		peer->status.too_large[0] = 0;
 	answer_close(peer);
@@ -209,19 +211,14 @@ void answer_compare(struct engine_peer *peer, const struct session_compare *comp
 	buffer_fini(&body);
 }
 
-/* Clients have written it since it no longer travels: other sites may have it from before. */
+/* The absence of a key that does not replicate proves no deletion.  Clients may have deleted it
+ * since it last replicated, and a hub on etcd does not load it at all. */
 static bool is_private(const struct engine *engine, const struct apply_row *key)
 {
-	const struct rule *rule = rules_find(engine->stamper->scope->view.rules, key->kv.key);
 	enum group group;
 
-	if (key->is_lost)
-		return true;
-	/* A hub on etcd does not load such a key, so its absence does not prove a deletion. */
-	if (engine->config.ledger.is_hub && rule->line && rule->flow == FLOW_NEVER)
-		return !key->meta.size;
-	return key->live && !key->meta.size &&
-	       !scope_has(engine->stamper->scope, key->kv.key, &group);
+	return key->is_lost ||
+	       (!key->meta.size && !scope_has(engine->stamper->scope, key->kv.key, &group));
 }
 
 /* Of the keys asked for the first `count` at most. */
@@ -252,6 +249,8 @@ static enum err make_page(struct engine_peer *peer, const struct session_fetch *
 			*entry = (struct entry){.key = key.kv.key, .is_private = true};
 		else if (!e)
 			e = entry_make(engine, claims, &key, arena, entry);
+		if (!e && !entry->is_private)
+			e = mismatch_mark(engine, fetch, arena, entry);
 		bytes_read += entry_bytes(entry);
 		if (!e && fetch->defers_large && transfer_is_long(peer, entry_bytes(entry)))
 			*entry = (struct entry){

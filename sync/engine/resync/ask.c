@@ -9,6 +9,7 @@
 #include "sync/engine/recovery/recovery.h"
 #include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/cover.h"
+#include "sync/engine/resync/mismatch.h"
 
 #include <stdlib.h>
 
@@ -175,6 +176,8 @@ static enum err pin(struct asking *asking, const struct session_opened *opened)
 	sequence_root(&asking->mine->sequence, root);
 	note_root(asking, root, !memcmp(root, opened->root, sizeof(root)));
 	e = asking_reuse(asking);
+	if (!e)
+		e = mismatch_want_all(asking);
 	if (e)
 		return e;
 	sequence_root(&asking->mine->sequence, root);
@@ -189,10 +192,11 @@ static enum err pin(struct asking *asking, const struct session_opened *opened)
 	return e;
 }
 
-/* A comparison that nothing but the time called for waits while the log has more to tell. */
+/* A comparison that nothing but the time called for waits while the log has more to tell.  At a
+ * busy site that may be always, so one that the peer has requested does not wait (mismatch.h). */
 static bool is_premature(struct asking *asking)
 {
-	return asking->peer->pulls[asking->group].is_periodic &&
+	return asking->peer->pulls[asking->group].is_periodic && !asking->peer->has_mismatches &&
 	       !engine_has(asking->engine, asking->group, &asking->theirs);
 }
 
@@ -219,6 +223,7 @@ void ask_opened(struct engine_peer *peer, const struct session_opened *opened)
 		ask_end(engine);
 		return;
 	}
+	peer->has_mismatches &= asking->group != GROUP_CORE;
 	if (!e)
 		e = pin(asking, opened);
 	if (e)

@@ -37,6 +37,7 @@ void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t 
 		.key_count = count,
 		.takes_pieces = true,
 		.takes_private = true,
+		.takes_mismatches = true,
 		.from = from_byte,
 	};
 	engine_send(asking->peer, &message);

@@ -25,9 +25,11 @@ void asking_close(struct engine_peer *peer, uint64_t answer)
 {
 	struct message message = {.kind = MESSAGE_SESSION_CLOSE};
 
-	message.as.session_close.session = answer;
-	if (answer)
-		engine_send(peer, &message);
+	if (!answer)
+		return;
+	message.as.session_close = (struct session_close){answer, peer->owes_mismatches};
+	peer->owes_mismatches = false;
+	engine_send(peer, &message);
 }
 
 void asking_say_compare(struct asking *asking)

@@ -6,6 +6,7 @@
 #include "sync/engine/gate/gate.h"
 #include "sync/engine/gate/held_index.h"
 #include "sync/engine/window/parts.h"
+#include "sync/ledger/mismatch_record.h"
 #include "sync/merge/choice.h"
 
 #include <stdlib.h>
@@ -97,12 +98,16 @@ static enum err add_key(void *context, const struct staged_key *staged, struct a
 	struct reveal_order *order = loading->order;
 	const struct entry *entry = &staged->entry;
 	struct ordered_change key = {.rank = RANK_LOCAL_ONLY};
+	struct held_record held = {0};
 	struct apply_row row;
 	uint64_t overlap = 1;
 	enum err e = gate_read_row(loading->engine, entry->key, scratch, &row);
 
 	if (!e && !entry->meta.size && !entry->claim_count && !record->rolls_back)
 		e = stage_overlap(loading->engine, &row, &record->vector, scratch, &overlap);
+	if (!e && !overlap && !row.live)
+		e = held_record_read(&loading->engine->reader, entry->key, scratch, &held);
+	overlap |= mismatch_of(&held); /* The merge ends the mismatch: both sides lack the key. */
 	if (!e && overlap)
 		e = classify(loading, entry, key_shown(&row), scratch, &key);
 	if (e)

@@ -34,6 +34,8 @@ static enum card_state state_of(const struct enrol_site *enrolled, const json_t 
 		return CARD_UNKNOWN;
 	if (object_json_integer(row, "deletions-pending"))
 		return CARD_DELETES_HELD;
+	if (object_json_integer(row, "mismatches"))
+		return CARD_MISMATCH;
 	if (object_json_integer(row, "too-large-for-etcd"))
 		return CARD_OBJECTS_TOO_LARGE;
 	return object_json_is(row, "status", "in sync") ? CARD_IN_SYNC : CARD_CATCHING_UP;

@@ -81,6 +81,9 @@ static void host_notice(void *context, const struct notice *notice)
 {
 	const struct link_end *end = context;
 
+	if (notice->kind == NOTICE_MISMATCH)
+		world_fail("host", "sync at %s reports damage to %.*s", end->site->name,
+			   BYTES_ARGS(notice->key));
 	if (notice->text && notice->kind != NOTICE_PEER_READY)
 		world_trace("      sync at %s%s: %.*s %s", end->site->name,
 			    end == &end->site->twin ? "'s twin" : "", BYTES_ARGS(notice->key),

@@ -112,6 +112,9 @@ static void host_notice(void *context, const struct notice *notice)
 {
 	struct rig_site *site = context;
 
+	if (notice->kind == NOTICE_MISMATCH && !site->rig->is_damaged)
+		fail_msg("site %zu, %.*s: %s", site->number, (int)notice->key.size,
+			 (const char *)notice->key.data, notice->text);
 	site->notices[notice->kind]++;
 	if (site->breaks_off && notice->kind == NOTICE_INCARNATION &&
 	    !strcmp(notice->text, "begun")) {

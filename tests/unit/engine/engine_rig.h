@@ -79,8 +79,9 @@ struct engine_rig {
 	/* Called before a message is delivered, if it is there; may call rig_deliver(); true: the
 	 * message is lost. */
 	bool (*spy)(struct rig_link *link, struct bytes message);
-	bool is_slow;	/* messages come faster than stores turn */
-	uint64_t bytes; /* on all links */
+	bool is_damaged; /* Otherwise, the report of a mismatch fails the test. */
+	bool is_slow;	 /* messages come faster than stores turn */
+	uint64_t bytes;	 /* on all links */
 	uint64_t messages;
 };
 

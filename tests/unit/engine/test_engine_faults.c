@@ -789,6 +789,7 @@ static void test_incarnations_come_to_an_end(void **state)
 
 	(void)state;
 	rig_new(&rig, 2, true);
+	rig.is_damaged = true; /* The second backup has another write under the dot of KEY. */
 	snprintf(first, sizeof(first), "%s.first", site->dir);
 	snprintf(second, sizeof(second), "%s.second", site->dir);
 	rig_connect(&rig, 0, 1);

@@ -235,6 +235,7 @@ static inline void random_fetch(struct arena *arena, struct session_fetch *fetch
 	fetch->takes_pieces = random_below(2);
 	fetch->takes_private = random_below(2);
 	fetch->defers_large = random_below(2);
+	fetch->takes_mismatches = random_below(2);
 	if (fetch->takes_pieces && kept == 1)
 		fetch->from = random_below(PAGE_BYTES_MAX);
 }
@@ -388,6 +389,7 @@ static inline void random_message(struct arena *arena, enum message_kind kind,
 		break;
 	case MESSAGE_SESSION_CLOSE:
 		message->as.session_close.session = random_number(63);
+		message->as.session_close.has_mismatches = random_below(2);
 		break;
 	case MESSAGE_REFUSE:
 		message->as.refuse = (struct refuse){
@@ -649,6 +651,8 @@ static inline bool same_message(const struct message *a, const struct message *b
 		       a->as.session_fetch.takes_pieces == b->as.session_fetch.takes_pieces &&
 		       a->as.session_fetch.takes_private == b->as.session_fetch.takes_private &&
 		       a->as.session_fetch.defers_large == b->as.session_fetch.defers_large &&
+		       a->as.session_fetch.takes_mismatches ==
+			       b->as.session_fetch.takes_mismatches &&
 		       a->as.session_fetch.from == b->as.session_fetch.from &&
 		       same_runs(a->as.session_fetch.keys, b->as.session_fetch.keys,
 				 a->as.session_fetch.key_count);
@@ -665,7 +669,8 @@ static inline bool same_message(const struct message *a, const struct message *b
 		       same_entries(a->as.session_page.entries, b->as.session_page.entries,
 				    a->as.session_page.entry_count);
 	case MESSAGE_SESSION_CLOSE:
-		return a->as.session_close.session == b->as.session_close.session;
+		return a->as.session_close.session == b->as.session_close.session &&
+		       a->as.session_close.has_mismatches == b->as.session_close.has_mismatches;
 	case MESSAGE_REFUSE:
 		return same_refuse(&a->as.refuse, &b->as.refuse);
 	case MESSAGE_SEGMENT:
