@@ -240,7 +240,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "kedge on {{ $labels.instance }} and {{ $labels.site }} received the same writes, but their state hashes differed"
-          description: "One of them lost or changed data outside of sync. The data that differed was resynchronized."
+          description: "One of them lost or changed data outside of sync. `kedge status` names the objects that differ."
           runbook_url: "docs/alerts.md#kedgesitesdiffer"
       - alert: KedgeSyncStalled
         expr: kedge_sync_stalled == 1
