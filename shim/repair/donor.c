@@ -35,7 +35,7 @@ static enum err convert(struct etcd_snapshot *snapshot, const char *data_dir, ui
 		e = conn_do(&file.conn, STMT_COMMIT);
 	conn_close(&file.conn);
 	if (!e)
-		e = remains_open(file.part_path, ret_remains);
+		e = remains_open(file.part_path, false, ret_remains);
 	fresh_fini(&file);
 	return e;
 }
@@ -101,7 +101,7 @@ enum err donor_open(struct donor *donor, const struct rebuild_donor *given, cons
 	if (etcd_snapshot_is_one(given->path))
 		e = open_etcd(donor, given->path, data_dir, own->cluster_id, problem);
 	else
-		e = remains_open(given->path, &donor->remains);
+		e = remains_open(given->path, false, &donor->remains);
 	/* The check of a snapshot explains what the file is instead. */
 	if (!e && !donor->remains->cluster_id && !donor->remains->log->count)
 		e = store_snapshot_status(given->path, &status, problem);

@@ -22,6 +22,7 @@ struct image_version {
 struct image {
 	int fd;
 	uint32_t file_pages;
+	bool trusts_foreign_pages;
 	struct wal_scan wal;
 	struct image_version *versions; /* the committed frames, sorted by page and then by frame */
 	size_t version_count;
@@ -174,6 +175,11 @@ void image_close(struct image *image)
 	free(image);
 }
 
+void image_trust_foreign_pages(struct image *image)
+{
+	image->trusts_foreign_pages = true;
+}
+
 struct image_facts image_facts(const struct image *image)
 {
 	return image->facts;
@@ -210,5 +216,7 @@ enum page_quality image_read(struct image *image, enum image_view view, uint32_t
 		return QUALITY_DAMAGED;
 	if (page_sum_fits(page, number))
 		return QUALITY_INTACT;
-	return page_sum_correct(page, number) ? QUALITY_CORRECTED : QUALITY_DAMAGED;
+	if (page_sum_correct(page, number))
+		return QUALITY_CORRECTED;
+	return image->trusts_foreign_pages ? QUALITY_INTACT : QUALITY_DAMAGED;
 }

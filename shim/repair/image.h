@@ -43,6 +43,8 @@ struct image_facts {
 
 enum err image_open(const char *db_path, struct image **ret_image);
 void image_close(struct image *image);
+/* From now on, a page without a valid checksum counts as intact, as it would after adopt(). */
+void image_trust_foreign_pages(struct image *image);
 
 struct image_facts image_facts(const struct image *image);
 /* By the last commit of the view, or else by the size of the file, rounded up. */

@@ -287,21 +287,26 @@ static bool is_lost(const struct rebuild *rebuild)
 	       has_served(rebuild->plan.options->data_dir);
 }
 
-/* Pages that another SQLite program wrote have no checksums, so they would look destroyed. */
-static enum err adopt_foreign_pages(struct rebuild *rebuild)
+/* Pages that another SQLite program wrote have no checksums, so they would look destroyed.  A
+ * server has tried to adopt them at its start. */
+static enum err open_remains(struct rebuild *rebuild)
 {
+	const struct rebuild_options *options = rebuild->plan.options;
 	enum adoption_need need = ADOPT_NOTHING;
+	enum err e = ERR_OK;
 
-	if (!wal_check(rebuild->db_path, rebuild->problem))
+	if (!options->is_automatic && !rebuild->has_stub &&
+	    !wal_check(rebuild->db_path, rebuild->problem))
 		need = adopt_would(rebuild->db_path);
-	if (need == ADOPT_NOTHING)
-		return ERR_OK;
-	if (need == ADOPT_CHECKSUMS || !rebuild->plan.options->is_dry_run)
-		return adopt(rebuild->db_path, rebuild->problem);
-	return problem_say(rebuild->problem, ERR_STORAGE,
-			   "another program has changed the page layout of the database, so a dry "
-			   "run cannot read it. Nothing was changed. To convert the database, "
-			   "start the server, or leave out --dry-run");
+	rebuild->problem[0] = 0;
+	if (need == ADOPT_LAYOUT && options->is_dry_run)
+		return problem_say(rebuild->problem, ERR_STORAGE,
+				   "another program has changed the page layout of the database, "
+				   "so a dry run cannot read it. Nothing was changed. To convert "
+				   "the database, start the server, or leave out --dry-run");
+	if (need == ADOPT_LAYOUT)
+		e = adopt(rebuild->db_path, rebuild->problem);
+	return e ? e : remains_open(rebuild->db_path, need == ADOPT_CHECKSUMS, &rebuild->plan.own);
 }
 
 static enum err run(struct rebuild *rebuild)
@@ -328,13 +333,8 @@ static enum err run(struct rebuild *rebuild)
 		return problem_say(rebuild->problem, ERR_STORAGE, "cannot create %s",
 				   rebuild->db_path);
 	e = wait_for_readers(rebuild);
-	/* A server has tried to adopt another program's pages at its start. */
-	if (!e && !options->is_automatic && !rebuild->has_stub)
-		e = adopt_foreign_pages(rebuild);
-	if (e)
-		return e;
-	rebuild->problem[0] = 0;
-	e = remains_open(rebuild->db_path, &plan->own);
+	if (!e)
+		e = open_remains(rebuild);
 	if (!e)
 		e = check_format(rebuild);
 	if (!e)

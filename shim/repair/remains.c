@@ -114,7 +114,7 @@ static enum err read_views(struct remains *remains)
 	return base->error ? base->error : remains->small->error;
 }
 
-enum err remains_open(const char *db_path, struct remains **ret_remains)
+enum err remains_open(const char *db_path, bool is_foreign, struct remains **ret_remains)
 {
 	struct remains *remains = calloc(1, sizeof(*remains));
 	enum err e;
@@ -122,6 +122,8 @@ enum err remains_open(const char *db_path, struct remains **ret_remains)
 	if (!remains)
 		return fault(ERR_NOMEM, "a damaged database");
 	e = image_open(db_path, &remains->image);
+	if (!e && is_foreign)
+		image_trust_foreign_pages(remains->image);
 	if (!e)
 		e = read_views(remains);
 	if (e)

@@ -28,7 +28,8 @@ struct remains {
 	bool has_dropped_write; /* rows are missing or back, and nothing shows where */
 };
 
-enum err remains_open(const char *db_path, struct remains **ret_remains);
+/* Set is_foreign if adopt_would() has found that the pages only need new checksums. */
+enum err remains_open(const char *db_path, bool is_foreign, struct remains **ret_remains);
 void remains_close(struct remains *remains);
 
 /* Turns rows with a damaged header into gaps.  Where revisions must be contiguous, the row numbers

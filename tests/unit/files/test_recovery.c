@@ -232,7 +232,7 @@ static void test_a_donor_in_the_format_of_etcd_is_converted_completely_or_refuse
 		rig_copy_file(source.dir, ".", "kedge.db");
 		overwrite("kedge.db", find("kedge.db", "first-value"), "####", 4);
 		assert_false(mkdir("data", 0700));
-		assert_int_equal(remains_open("kedge.db", &own), ERR_OK);
+		assert_int_equal(remains_open("kedge.db", false, &own), ERR_OK);
 		if (!FAILING(donor_open(&donor, &(struct rebuild_donor){.path = "etcd.db"}, "data",
 					own, problem)))
 			assert_true(donor.is_related && donor_replace_rows(&donor, own) == 1);

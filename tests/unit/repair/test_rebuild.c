@@ -303,26 +303,36 @@ static void test_a_refusal_leaves_a_missing_database_missing(void **state)
 	assert_int_equal(access(site->db, F_OK), 0);
 }
 
-static void test_a_dry_run_does_not_convert_another_page_layout(void **state)
+static void assert_dry_run_after(struct site *site, const char *sql, enum err expected)
 {
-	struct site *site = *state;
 	struct stat before, after;
 	sqlite3 *db;
 
 	fill(site);
 	rig_down(&site->rig);
 	assert_int_equal(sqlite3_open(site->db, &db), SQLITE_OK);
-	assert_int_equal(sqlite3_exec(db, "PRAGMA auto_vacuum=FULL; VACUUM", NULL, NULL, NULL), 0);
+	assert_int_equal(sqlite3_exec(db, sql, NULL, NULL, NULL), 0);
 	sqlite3_close(db);
 	assert_int_equal(stat(site->db, &before), 0);
 	site->options.is_automatic = false;
 	site->options.is_dry_run = true;
-	assert_int_equal(site_rebuild(site), ERR_STORAGE);
+	assert_int_equal(site_rebuild(site), expected);
+	assert_int_equal(site->outcome.losses, 0);
 	assert_int_equal(stat(site->db, &after), 0);
 	assert_memory_equal(&before.st_mtim, &after.st_mtim, sizeof(after.st_mtim));
 	assert_int_equal(access(inside(site, STORE_DB_NAME "-wal"), F_OK), -1);
 	site->options.is_dry_run = false;
 	assert_exact(site);
+}
+
+static void test_a_dry_run_reads_the_pages_of_another_program_as_they_are(void **state)
+{
+	assert_dry_run_after(*state, "VACUUM; ANALYZE", ERR_OK);
+}
+
+static void test_a_dry_run_does_not_convert_another_page_layout(void **state)
+{
+	assert_dry_run_after(*state, "PRAGMA auto_vacuum=FULL; VACUUM", ERR_STORAGE);
 }
 
 static void test_a_refusal_does_not_checkpoint_the_wal(void **state)
@@ -892,6 +902,7 @@ int main(void)
 		TEST(test_repairs_are_limited_and_keep_one_damaged_file),
 		TEST(test_only_three_databases_with_losses_are_kept),
 		TEST(test_a_refusal_leaves_a_missing_database_missing),
+		TEST(test_a_dry_run_reads_the_pages_of_another_program_as_they_are),
 		TEST(test_a_dry_run_does_not_convert_another_page_layout),
 		TEST(test_a_refusal_does_not_checkpoint_the_wal),
 		TEST(test_an_interrupted_replacement_is_refused_and_then_completed),
