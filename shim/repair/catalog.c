@@ -3,6 +3,7 @@
 
 #include "shim/base/grow.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -87,6 +88,18 @@ void catalog_sort(struct catalog *catalog)
 	}
 	catalog->count = catalog->sorted = kept;
 	sort_gaps(catalog);
+}
+
+void catalog_assert_sorted(const struct catalog *catalog)
+{
+	const struct gap *gaps = catalog->gaps;
+
+	assert(catalog->sorted == catalog->count);
+	for (size_t i = 0; i < catalog->count; i++)
+		assert(catalog->entries[i].number &&
+		       (!i || catalog->entries[i - 1].number < catalog->entries[i].number));
+	for (size_t i = 0; i < catalog->gap_count; i++)
+		assert(gaps[i].from <= gaps[i].to && (!i || gaps[i - 1].to < gaps[i].from));
 }
 
 struct row_entry *catalog_find(const struct catalog *catalog, int64_t number)

@@ -59,6 +59,8 @@ void catalog_take_gaps(struct catalog *catalog, struct catalog *other);
 /* Sorts both lists, keeps the best entry for each number, and joins gaps that overlap.  Entries
  * with the number 0 are removed. */
 void catalog_sort(struct catalog *catalog);
+/* Asserts that the rows ascend, and that the gaps ascend and are disjoint. */
+void catalog_assert_sorted(const struct catalog *catalog);
 
 /* These need a sorted catalog. */
 struct row_entry *catalog_find(const struct catalog *catalog, int64_t number);

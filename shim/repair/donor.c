@@ -113,6 +113,7 @@ enum err donor_open(struct donor *donor, const struct rebuild_donor *given, cons
 	}
 	if (given->is_peer && !donor->remains->cluster_id)
 		donor->remains->cluster_id = own->cluster_id;
+	catalog_assert_sorted(donor->remains->log);
 	compare(donor, own);
 	if (given->common_revision)
 		donor->common = last_row_of(
@@ -160,6 +161,7 @@ int64_t donor_replace_rows(const struct donor *donor, struct remains *own)
 			given++;
 		}
 	}
+	catalog_assert_sorted(own->log);
 	return given;
 }
 
@@ -249,6 +251,7 @@ int64_t donor_close_gaps(const struct donor *donor, struct remains *own)
 		catalog_add(own->log, entry);
 	}
 	narrow_gaps(donor, own->log);
+	catalog_assert_sorted(own->log);
 	own->sweeping = sweeping;
 	own->swept = MIN(own->swept, other->swept);
 	return given;

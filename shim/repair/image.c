@@ -5,6 +5,7 @@
 #include "shim/store/files/trailer.h"
 #include "shim/store/vfs/page_sum.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -189,6 +190,7 @@ uint32_t image_page_count(const struct image *image, enum image_view view)
 {
 	uint32_t frames = image->frames[view];
 
+	assert(frames <= image->wal.committed);
 	return frames ? MIN(image->wal.frames[frames - 1].pages_after, INT32_MAX)
 		      : image->file_pages;
 }

@@ -15,6 +15,7 @@
 #include "shim/store/files/seen.h"
 #include "shim/store/wait_mark.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -225,6 +226,7 @@ static enum err replace(struct rebuild *rebuild)
 	char line[PROBLEM_BYTES];
 	enum err e;
 
+	assert(!plan->options->is_dry_run);
 	if (plan->report->out)
 		fflush(plan->report->out);
 	/* Without the stub, the next start would remove the WAL, which gets a second link now. */

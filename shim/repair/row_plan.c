@@ -4,6 +4,7 @@
 #include "shim/base/plain.h"
 #include "shim/store/internal.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -15,6 +16,7 @@ enum err row_plan_read(const struct row_plan *plan, const struct row_entry *entr
 {
 	if (entry->source)
 		return salvage_row(entry, ret_row);
+	assert(entry->page < plan->recalled_count);
 	*ret_row = plan->recalled[entry->page];
 	return ERR_OK;
 }
@@ -177,6 +179,7 @@ enum err row_plan_make(struct row_plan *plan, char problem[PROBLEM_BYTES])
 
 	if (e)
 		return e;
+	catalog_assert_sorted(log);
 	plan->report->rows = (int64_t)log->count;
 	report_gaps(plan);
 	for (size_t i = 0; i < log->count; i++)
@@ -220,10 +223,12 @@ enum err row_plan_write(struct row_plan *plan, struct conn *target)
 	const struct catalog *log = plan->own->log;
 	enum err e = ERR_OK;
 
+	assert(!log->gap_count || plan->outcome->losses & LOSS_ROWS);
 	for (size_t i = 0; i < log->count && !e; i++) {
 		const struct row_entry *entry = &log->entries[i];
 		struct row row = {0};
 
+		assert(entry->state != STATE_BAD_HEADER);
 		if (entry->is_swept)
 			continue;
 		e = row_plan_read(plan, entry, &row);
