@@ -47,7 +47,7 @@ struct repair_situation {
 	bool can_accept;    /* the same, like the next */
 	struct repair_remains remains;
 	bool lacks_room;
-	bool is_at_limit; /* REPAIRS_MAX databases were set aside */
+	bool is_at_limit; /* there were REPAIRS_MAX repairs within a day */
 	bool has_waited;  /* long enough for a peer that is starting too */
 	bool has_yielded;
 	bool has_donor;

@@ -641,14 +641,16 @@ def copies_are_limited(site):
     a, b, ledger = create(site)
     for number in 1, 2, 3:
         (a.directory / f"kedge.db.corrupt-{number}").mkdir()
+    (a.directory / "kedge.repairs").write_text(f"{int(time.time()):20}\n" * 10)
     corrupt(a, PLACES["terms"])
     ledger.write(b, 1)
     a.start()
     eventually("the member says why it stays corrupt", lambda: "Replace the disk" in advice(a))
     ledger.check(b)
-    require("it is not repaired again", not happens(lambda: len(kept(a)) > 3, 3))
-    (a.directory / "kedge.db.corrupt-1").rmdir()
-    eventually("the repair continues", lambda: "kedge.db.corrupt-4" in kept(a))
+    require("it is not repaired again", not happens(lambda: "kedge.db.corrupt-4" in kept(a), 3))
+    (a.directory / "kedge.repairs").write_text(f"{int(time.time()) - 2 * 86400:20}\n" * 10)
+    eventually("the repair continues, and the oldest database is deleted",
+               lambda: kept(a) == [f"kedge.db.corrupt-{number}" for number in (2, 3, 4)])
     site.in_sync()
     ledger.check(a)
 
