@@ -81,8 +81,11 @@ class Run:
             statuses = [box.status() for box in self.boxes]
             candidates = [box for box, status in zip(self.boxes, statuses) if asks_for_promotion(status)]
             if may_need_operator and candidates and not self.promotions:
-                self.chance.choice(candidates).promote()
-                self.promotions += 1
+                box = self.chance.choice(candidates)
+                time.sleep(2)  # two members that were both rolled back may be about to elect a leader
+                if asks_for_promotion(box.status()):
+                    box.promote()
+                    self.promotions += 1
             return sorted(status.get("role", "") for status in statuses) == ["follows", "leads"]
         until("the members are in sync", step, pause_s=0.3)
         for box in self.boxes:
