@@ -36,6 +36,7 @@ part pair_bad_disk tests/pair/bad_disk.py build/kedge --long
 part pair_hub_promotion tests/pair/hub_promotion.py build/kedge
 part pair_site_key tests/pair/site_key.py build/kedge --long
 part pair_identity_changes tests/pair/identity_changes.py build/kedge --long
+part file_damage tests/faults/unattended/file_damage.py build/kedge --long
 part site_files tests/sync/hub/site_files.py build/kedge
 part pair_identity tests/pair/identity.py build/kedge --long
 part health tests/faults/unattended/health.py build/kedge --long

@@ -45,6 +45,8 @@ part config_agreement tests/cli/agreement.py
 part http2 tests/cli/http2.sh
 part client_access tests/cli/doors.sh
 part user_files tests/cli/files.py
+part refusals tests/cli/refusals.py build/kedge
+part file_damage tests/faults/unattended/file_damage.py build/kedge
 part backups tests/cli/backups.py build/kedge
 part pair_commands tests/pair/commands.sh
 part pair_identity_changes tests/pair/identity_changes.py build/kedge

@@ -143,27 +143,35 @@ static void install_list(struct enrol_hub *hub, struct site_list *list)
 	*list = (struct site_list){0};
 }
 
-static enum err read_list(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
+enum err hub_read_list(const char *folder, struct site_list *list,
+		       char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	char why[ENROL_PROBLEM_BYTES] = "";
+	bool found = false;
+	enum err e = file_read(folder, LIST_FILE, &text, &found, problem);
+
+	if (!e && !found)
+		e = ERR_MEMBER_NOT_FOUND;
+	if (!e && (e = list_parse(buffer_bytes(&text), list, why)))
+		problem_say(problem, e, "%.150s/" LIST_FILE ", %.300s", folder, why);
+	buffer_fini(&text);
+	return e;
+}
+
+static enum err read_list(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES])
+{
 	struct site_list list = {0};
 	struct file_look look;
-	bool found = false;
 	enum err e;
 
 	file_look(hub->folder, LIST_FILE, &look); /* before it is read: what comes then is news */
-	e = file_read(hub->folder, LIST_FILE, &text, &found, problem);
-	if (!e && !found)
-		e = ERR_MEMBER_NOT_FOUND;
-	if (!e && (e = list_parse(buffer_bytes(&text), &list, why)))
-		problem_say(problem, e, "%.150s/" LIST_FILE ", %.300s", hub->folder, why);
+	e = hub_read_list(hub->folder, &list, problem);
 	if (!e) {
 		install_list(hub, &list);
 		hub->look = look;
 	}
 	list_fini(&list);
-	buffer_fini(&text);
 	return e;
 }
 

@@ -80,6 +80,9 @@ enum err hub_change_end(struct hub_change *change, enum err e, int64_t now_s,
 
 /* Reads the list if it may have changed.  Under change. */
 enum err hub_reload(struct enrol_hub *hub, char problem[ENROL_PROBLEM_BYTES]);
+/* MEMBER_NOT_FOUND: the file is missing.  The caller frees the list, also after an error. */
+enum err hub_read_list(const char *folder, struct site_list *list,
+		       char problem[ENROL_PROBLEM_BYTES]);
 /* Is this clock one to issue by? */
 enum err hub_check_clock(int64_t now_s, char problem[ENROL_PROBLEM_BYTES]);
 /* Makes or renews hub.pem where it is time.  Under change and the folder's lock. */

@@ -165,15 +165,10 @@ enum err enrol_hub_list(struct enrol_hub *hub, struct enrol_site **ret_sites, si
 
 enum err enrol_hub_read_list(const char *data_dir, struct enrol_site **ret_sites, size_t *ret_count)
 {
-	struct buffer text = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
 	char folder[PATH_BYTES], problem[ENROL_PROBLEM_BYTES];
 	struct site_list list = {0};
-	bool found = false;
-	enum err e = file_read(folder_of(data_dir, folder), LIST_FILE, &text, &found, problem);
+	enum err e = hub_read_list(folder_of(data_dir, folder), &list, problem);
 
-	if (!e)
-		e = found ? list_parse(buffer_bytes(&text), &list, problem) : ERR_MEMBER_NOT_FOUND;
-	buffer_fini(&text);
 	if (e) {
 		list_fini(&list);
 		return e;

@@ -56,15 +56,14 @@ static enum err check_yielded(struct watermark_file *file)
 	return is_there ? ERR_OK : ERR_KEY_NOT_FOUND;
 }
 
-/* Removes all watermark files. */
-static enum err forget(const struct sync_daemon *daemon)
+enum err pair_duty_forget_watermarks(const char *data_dir)
 {
 	char path[4096];
 	struct dirent *entry;
 	DIR *folder;
 	enum err e = ERR_OK;
 
-	snprintf(path, sizeof(path), "%s/sync", daemon->data_dir);
+	snprintf(path, sizeof(path), "%s/sync", data_dir);
 	folder = opendir(path);
 	if (!folder && errno == ENOENT)
 		return ERR_OK;
@@ -72,9 +71,9 @@ static enum err forget(const struct sync_daemon *daemon)
 		const char *name = entry->d_type == DT_DIR ? "" : entry->d_name;
 
 		if (!strcmp(name, "witness"))
-			e = watermark_change(daemon->data_dir, NULL, watermark_forget);
+			e = watermark_change(data_dir, NULL, watermark_forget);
 		else if (!strncmp(name, "witness.", 8))
-			e = watermark_change(daemon->data_dir, name + 8, watermark_forget);
+			e = watermark_change(data_dir, name + 8, watermark_forget);
 	}
 	/* An earlier attempt may have removed a file and then failed to sync. */
 	if (!e && (!folder || errno || !directory_sync(path)))
@@ -281,7 +280,7 @@ enum err sync_daemon_doubt(struct sync_daemon *daemon)
 	leading->has_followed = false;
 	leading->must_restart = daemon->is_hub && leading->has_led;
 	watermark_block_writes(true);
-	e = forget(daemon);
+	e = pair_duty_forget_watermarks(daemon->data_dir);
 	pthread_mutex_unlock(&daemon->lock);
 	return e;
 }

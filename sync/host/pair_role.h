@@ -46,5 +46,7 @@ struct pair_duty {
 bool pair_duty_defers_open(const struct sync_daemon *daemon);
 /* Call when the identities of all engines are established. */
 void pair_duty_ready(struct sync_daemon *daemon);
+/* Removes all watermark files, so that each engine next begins a new incarnation. */
+enum err pair_duty_forget_watermarks(const char *data_dir);
 
 #endif

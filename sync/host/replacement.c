@@ -7,9 +7,9 @@
 #include "sync/enrol/markers.h"
 #include "sync/host/internal.h"
 
-const char *replacement_why_incomplete(const struct sync_daemon *daemon, struct bytes key)
+const char *replacement_why_incomplete(const char *data_dir, struct bytes key)
 {
-	if (!slice_skip(&key, "/bootstrap") || !markers_is_replacing(daemon->data_dir))
+	if (!slice_skip(&key, "/bootstrap") || !markers_is_replacing(data_dir))
 		return NULL;
 	return "kedge: this machine replaces a site, and has not restored the k3s bootstrap data "
 	       "from the hub yet. Check `kedge status` and `kedge pending list`. To start k3s with "

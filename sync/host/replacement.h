@@ -12,7 +12,7 @@
 struct sync_daemon;
 
 /* The error for a Range from this key that finds nothing, or NULL.  Any thread. */
-const char *replacement_why_incomplete(const struct sync_daemon *daemon, struct bytes key);
+const char *replacement_why_incomplete(const char *data_dir, struct bytes key);
 /* At a site, once a second on the sync loop. */
 void replacement_tick(struct sync_daemon *daemon);
 

@@ -8,7 +8,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import require, soon  # noqa: E402
-from machines import PREFIX, TWIN, Member, alerts, run_all, start_hub  # noqa: E402
+from machines import PREFIX, TWIN, Member, alerts, run_all, start_hub, status  # noqa: E402
 
 
 def read(member, name):
@@ -156,6 +156,7 @@ def starts_with_bad_file(site, name):
     (b.directory / "sync" / name).write_bytes(bytes(100))
     b.start()
     both_have(site, name, read(a, name))
+    soon("the member has restarted with sync", lambda: (now := status(b)) and "damaged" not in now.get("sync", ""))
     site.lead(b)
     b.must("site", "add", "new")
 

@@ -3,6 +3,9 @@
 
 #include "shim/app/machine/bounded.h"
 #include "shim/app/runtime/control.h"
+#include "shim/app/runtime/control_address.h"
+
+#include <unistd.h>
 
 #define STATUS_TIMEOUT_S 3
 
@@ -24,6 +27,19 @@ json_t *server_status_read(const struct location *location)
 		status = json_loadb((const char *)buffer_bytes(&answer).data, answer.size, 0, NULL);
 	buffer_fini(&answer);
 	return status;
+}
+
+bool server_status_is_listening(const struct location *location)
+{
+	struct control_address address;
+	char problem[CONTROL_PROBLEM_BYTES];
+	int fd;
+
+	if (!control_address_open(location->control_socket, &address, problem))
+		return false;
+	fd = control_address_connect(&address.socket);
+	control_address_close(&address);
+	return fd >= 0 && !close(fd);
 }
 
 json_t *server_status_address_states(const json_t *status)

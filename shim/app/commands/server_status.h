@@ -11,5 +11,7 @@
 json_t *server_status_read(const struct location *location);
 /* Returns a new object with the field hub-addresses of each site that has it, by name. */
 json_t *server_status_address_states(const json_t *status);
+/* Whether a server accepts connections on the control socket. */
+bool server_status_is_listening(const struct location *location);
 
 #endif

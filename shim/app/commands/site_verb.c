@@ -6,7 +6,6 @@
 #include "shim/app/commands/site_batch.h"
 #include "shim/app/commands/twin_check.h"
 #include "shim/app/config/config_values.h"
-#include "shim/app/runtime/control_address.h"
 #include "shim/base/audit.h"
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
@@ -23,7 +22,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define VALID_DEFAULT "24h"
 
@@ -68,14 +66,6 @@ static enum err open_hub(struct site_task *task)
 	if (identity_bundle_check_leads(data_dir, task->problem))
 		return ERR_MALFORMED;
 	return is_hub ? enrol_hub_open(data_dir, wall_s(), &task->hub, task->problem) : ERR_OK;
-}
-
-static enum err create_hub(struct site_task *task, const struct enrol_invitation *invitation)
-{
-	const char *data_dir = task->call->location.data_dir;
-	enum err e = enrol_hub_check_first(data_dir, invitation, task->problem);
-
-	return e ? e : enrol_hub_open(data_dir, wall_s(), &task->hub, task->problem);
 }
 
 static int run(const struct invocation *call, site_fn *fn, const char *operation, bool is_audited)
@@ -215,6 +205,7 @@ static void warn_if_no_hub(const struct location *location)
 static enum err invite(struct site_task *task)
 {
 	const struct invocation *call = task->call;
+	const char *data_dir = call->location.data_dir;
 	const char *profile = invocation_text(call, "--profile");
 	const char *valid = invocation_text(call, "--valid");
 	const char *addresses[ENROL_ADDRESSES_MAX];
@@ -236,7 +227,9 @@ static enum err invite(struct site_task *task)
 		valid = VALID_DEFAULT;
 	duration_parse(valid, &valid_ns);
 	invitation.valid_s = valid_ns / NS_PER_SECOND;
-	e = task->hub ? ERR_OK : create_hub(task, &invitation);
+	e = task->hub ? ERR_OK : enrol_hub_check_first(data_dir, &invitation, task->problem);
+	if (!e && !task->hub)
+		e = enrol_hub_open(data_dir, wall_s(), &task->hub, task->problem);
 	if (!e)
 		e = enrol_hub_add(task->hub, &invitation, &token, task->problem);
 	if (!e && invitation.batch)
@@ -367,23 +360,10 @@ static enum err remove_for_purge(struct site_task *task)
 	return enrol_hub_remove(task->hub, name, wall_s(), task->problem);
 }
 
-static bool is_running(const struct location *location)
-{
-	struct control_address address;
-	char problem[PROBLEM_BYTES];
-	int fd;
-
-	if (!control_address_open(location->control_socket, &address, problem))
-		return false;
-	fd = control_address_connect(&address.socket);
-	control_address_close(&address);
-	return fd >= 0 && !close(fd);
-}
-
 /* Without a running hub, the request only reports that, and the site is not removed either. */
 static int purge(const struct invocation *call, bool is_dry_run)
 {
-	bool removes = !is_dry_run && is_running(&call->location);
+	bool removes = !is_dry_run && server_status_is_listening(&call->location);
 	int status = removes ? run(call, remove_for_purge, "remove the site", true) : EXIT_OK;
 	struct invocation request = *call;
 

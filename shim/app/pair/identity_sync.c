@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/pair/identity_sync.h"
 
+#include "shim/app/pair/identity_message.h"
 #include "shim/base/log.h"
 #include "sync/enrol/bundle_base.h"
+#include "sync/enrol/identity_damage.h"
 #include "sync/enrol/pair_joined.h"
 #include "sync/enrol/site_keys.h"
 
@@ -10,15 +12,6 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-/* The first byte of a message. */
-#define MESSAGE_REQUEST 1
-#define MESSAGE_IDENTITY 2
-#define MESSAGE_READS_KEYS 3 /* precedes the others since 0.6.0; see site_keys_note_peer() */
-#define MESSAGE_LEADS 4 /* follows it if the sender leads */
-#define MESSAGE_STORED 5 /* the SHA-256 of the leader's bundle, and the merged one if it differs */
-#define MESSAGE_ERROR 6 /* why the sender cannot read or store its files; empty: it can again */
-#define MESSAGE_JOINED 7 /* follows MESSAGE_LEADS while the leader is marked (pair_joined.h) */
 
 #define RETRY_S 3
 
@@ -29,7 +22,7 @@
 /* An identity that arrives earlier than this came with the connection, so the peer uses it. */
 #define CONNECTED_S 2
 
-enum disk_step { STEP_READ, STEP_STORE, STEP_SAVE_BASE, STEP_COUNT };
+enum disk_step { STEP_READ, STEP_CHECK, STEP_STORE, STEP_SAVE_BASE, STEP_COUNT };
 
 struct identity_sync {
 	const char *data_dir;
@@ -38,6 +31,7 @@ struct identity_sync {
 	uint64_t session; /* in which `agreed` was exchanged; 0: none */
 	struct buffer agreed;
 	uint64_t reads_keys_session; /* in which the peer last sent MESSAGE_READS_KEYS */
+	uint64_t asked_session;	     /* in which responses to an empty bundle may arrive */
 	bool peer_leads;	     /* as of its latest message */
 	bool peer_has_joined;	     /* likewise */
 	unsigned retry_s;	     /* until the exchange is repeated; 0: it need not be */
@@ -62,7 +56,7 @@ static bool note_result(struct identity_sync *sync, enum disk_step step, enum er
 			  LOG_STRING("error", problem));
 	if (strcmp(sync->errors[step], e ? problem : "") != 0)
 		sync->told_session = 0;
-	if (e && step != STEP_READ) /* Each tick reads the files anyway. */
+	if (e && step > STEP_CHECK) /* Each tick reads and checks the files anyway. */
 		sync->retry_s = RETRY_S;
 	pthread_mutex_lock(&sync->errors_lock);
 	snprintf(sync->errors[step], ENROL_PROBLEM_BYTES, "%s", e ? problem : "");
@@ -84,29 +78,12 @@ static void plan_restart(struct identity_sync *sync)
 	sync->settled_s = 0;
 }
 
-static enum err send_frame(struct identity_sync *sync, uint8_t kind, struct bytes bundle)
-{
-	struct buffer message = BUFFER_INIT(IDENTITY_BUNDLE_BYTES_MAX + 1);
-	bool ok = buffer_append(&message, bytes_of(&kind, 1)) && buffer_append(&message, bundle);
-	enum err e =
-		ok ? transport_send(sync->transport, 0, TRANSPORT_IDENTITY, buffer_bytes(&message))
-		   : fault(ERR_NOMEM, "the sync identity for the other member");
-
-	identity_bundle_fini(&message);
-	return e;
-}
-
 static enum err send_message(struct identity_sync *sync, uint8_t kind, struct bytes bundle)
 {
-	enum err e = sync->is_peer_excluded
-			     ? ERR_STOPPED
-			     : send_frame(sync, MESSAGE_READS_KEYS, bytes_of(NULL, 0));
-
-	if (!e && leads(sync->role))
-		e = send_frame(sync, MESSAGE_LEADS, bytes_of(NULL, 0));
-	if (!e && leads(sync->role) && pair_joined_is_marked(sync->data_dir))
-		e = send_frame(sync, MESSAGE_JOINED, bytes_of(NULL, 0));
-	return e ? e : send_frame(sync, kind, bundle);
+	if (sync->is_peer_excluded)
+		return ERR_STOPPED;
+	return identity_message_send(sync->transport, sync->data_dir, leads(sync->role), kind,
+				     bundle);
 }
 
 /* --- errors ----------------------------------------------------------------------------------- */
@@ -157,6 +134,17 @@ static bool gather(struct identity_sync *sync, struct buffer *bundle)
 	return false;
 }
 
+/* Returns the name of a damaged file, and then arranges for the exchange to be repeated. */
+static const char *find_damage(struct identity_sync *sync)
+{
+	char problem[ENROL_PROBLEM_BYTES] = "";
+	const char *name = identity_damage_find(sync->data_dir, problem);
+
+	if (!note_result(sync, STEP_CHECK, name ? ERR_DAMAGED : ERR_OK, problem) && !sync->retry_s)
+		sync->retry_s = RETRY_S;
+	return name;
+}
+
 /* Records the bundle that both members are believed to have, and takes its memory. */
 static void agree(struct identity_sync *sync, uint64_t session, struct buffer *bundle)
 {
@@ -174,14 +162,22 @@ static bool is_agreed(const struct identity_sync *sync, struct bytes bundle)
 }
 
 /* The leader sends every change.  The follower sends only a new site identity that an operator
- * created there. */
+ * created there.  Damaged files are never sent.  The leader sends an empty bundle instead, to which
+ * a follower of any release responds with its own files (has_joined()). */
 static void send_identity(struct identity_sync *sync)
 {
 	uint64_t session = sync->transport ? transport_session(sync->transport) : 0;
 	bool is_known = session && session == sync->session, is_leader = leads(sync->role);
 	struct buffer bundle;
 
-	if (!session || (!is_known && !is_leader) || !gather(sync, &bundle))
+	if (!session || (!is_known && !is_leader))
+		return;
+	if (find_damage(sync)) {
+		if (!is_known && !send_message(sync, MESSAGE_IDENTITY, bytes_of(NULL, 0)))
+			sync->session = sync->asked_session = session;
+		return;
+	}
+	if (!gather(sync, &bundle))
 		return;
 	if ((is_known && is_agreed(sync, buffer_bytes(&bundle))) ||
 	    send_message(sync, MESSAGE_IDENTITY, buffer_bytes(&bundle))) {
@@ -288,8 +284,16 @@ static void warn_of_replaced_join(struct identity_sync *sync, struct bytes befor
 static void receive_identity(struct identity_sync *sync, uint64_t session, struct bytes theirs)
 {
 	bool merges = sync->peer_leads && bundle_base_may_exist(sync->data_dir), is_stored;
+	const struct bytes agreed = buffer_bytes(&sync->agreed);
+	const char *damaged = find_damage(sync);
 	struct buffer ours;
 
+	if (damaged && identity_damage_repair(sync->data_dir, damaged, theirs,
+					      leads(sync->role) ? &agreed : NULL))
+		sync->retry_s = 1;
+	/* A response to the empty bundle may be outdated, so it only serves for the repair. */
+	if (damaged || (session == sync->asked_session && leads(sync->role)))
+		return;
 	/* Two leaders would swap their files, so they wait until one of them follows. */
 	if ((sync->peer_leads && leads(sync->role)) || !gather(sync, &ours)) {
 		sync->retry_s = RETRY_S;
@@ -328,6 +332,7 @@ static void receive_confirmation(struct identity_sync *sync, struct bytes answer
 	if (answer.size < sizeof(hash) || !SHA256(sent.data, sent.size, hash) ||
 	    memcmp(hash, answer.data, sizeof(hash)) != 0)
 		return;
+	sync->asked_session = 0;
 	save_base(sync, sent);
 	settle_join(sync, sent);
 	if (answer.size == sizeof(hash))

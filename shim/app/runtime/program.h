@@ -110,6 +110,8 @@ struct program {
 	atomic_bool recovers;	/* see lost_site.h */
 	atomic_int fault;	/* enum err of the fault that stopped the store */
 	char problem[PROBLEM_BYTES];
+	const char *damaged_sync_file;	 /* NULL: sync is not stopped (sync_stop.h) */
+	char sync_damage[PROBLEM_BYTES]; /* its description, as of the start */
 };
 
 /* People's questions are answered where sync runs, for most are about it. */

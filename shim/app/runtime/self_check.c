@@ -52,6 +52,7 @@ static void tick(struct ticker *ticker)
 	if (report.files.is_database_in_place) {
 		report.read_error = store_probe(sources->store);
 		sources->consider_repair(sources->context, report.repair_obstacle);
+		sources->check_sync(sources->context);
 		control_check(sources->control);
 		if (sources->pod_socket)
 			control_check(sources->pod_socket);

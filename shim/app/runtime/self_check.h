@@ -41,6 +41,7 @@ struct self_check_sources {
 	/* Lists all problems of the server.  It is called on the check's thread. */
 	struct problem_list (*summarize)(void *context);
 	void (*consider_repair)(void *context, char obstacle[PROBLEM_BYTES]); /* self_repair.h */
+	void (*check_sync)(void *context);				      /* sync_stop.h */
 	void *context;
 };
 

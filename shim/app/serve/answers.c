@@ -71,6 +71,9 @@ static void say_off(const struct program *program, char text[OFF_BYTES])
 
 	if (program->stand_in[0]) {
 		snprintf(text, OFF_BYTES, "off until this member's database is repaired");
+	} else if (program->damaged_sync_file) {
+		snprintf(text, OFF_BYTES, "off until the damaged file sync/%s is restored",
+			 program->damaged_sync_file);
 	} else if (!enrol_self_open(folder, &self, problem) && self) {
 		enrol_self_identity(self, &identity);
 		snprintf(text, OFF_BYTES,

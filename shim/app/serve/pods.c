@@ -52,6 +52,8 @@ void pods_listen(struct program *program, const char *control_path)
 					      .context = program};
 	enum err e;
 
+	if (!program->sync)
+		return;
 	pod_socket_path(control_path, path);
 	e = control_new(&config, &program->pod_socket, problem);
 	if (e)

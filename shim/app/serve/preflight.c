@@ -3,6 +3,7 @@
 
 #include "shim/app/config/token_config.h"
 #include "shim/app/pair/divergence_merge.h"
+#include "shim/app/runtime/sync_stop.h"
 #include "shim/app/serve/internal.h"
 #include "shim/app/serve/members.h"
 #include "shim/app/serve/owner.h"
@@ -177,6 +178,11 @@ static void check_sync(const struct preflight *preflight)
 	struct sync_daemon *daemon = NULL;
 	struct divergence_merge *merge = NULL;
 
+	if (sync_stop_cause(config, problem)) { /* the server starts without sync */
+		config_report(config, CONFIG_data_dir, FINDING_WARNING, problem,
+			      preflight->findings);
+		return;
+	}
 	if (sync_daemon_new(&options, &daemon, problem))
 		refuse_named(preflight, CONFIG_data_dir, problem);
 	else if (pair_is_configured(config->data_dir) &&

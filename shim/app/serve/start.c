@@ -8,6 +8,7 @@
 #include "shim/app/repair/controller_restart.h"
 #include "shim/app/repair/self_repair.h"
 #include "shim/app/repair/sync_recovery.h"
+#include "shim/app/runtime/sync_stop.h"
 #include "shim/app/serve/answers.h"
 #include "shim/app/serve/members.h"
 #include "shim/app/serve/peer_urls.h"
@@ -35,7 +36,7 @@ static const char *why_incomplete(void *context, struct bytes key)
 {
 	const struct program *program = context;
 
-	return program->sync ? replacement_why_incomplete(program->sync, key) : NULL;
+	return replacement_why_incomplete(program->config.data_dir, key);
 }
 
 static bool append_reported_sites(void *context, struct buffer *out)
@@ -111,6 +112,18 @@ static bool open_sync(struct program *program)
 	return e ? fail_with(program, err_text(e)) : true;
 }
 
+/* The check follows hosting_open(), because --sync-ca can supply a CA that is missing. */
+static bool open_sync_unless_damaged(struct program *program)
+{
+	bool is_open = hosting_open(program);
+
+	program->damaged_sync_file = sync_stop_cause(&program->config, program->sync_damage);
+	if (!program->damaged_sync_file)
+		return is_open && open_sync(program);
+	program->problem[0] = 0;
+	return true;
+}
+
 static enum err check_replicated_put(struct apply *apply, struct bytes key, struct bytes value)
 {
 	enum err e = takeover_guard_check(apply, key, value);
@@ -130,6 +143,7 @@ static enum err open_sync_data(struct program *program)
 
 static bool open_store(struct program *program)
 {
+	bool will_sync = program->sync || program->damaged_sync_file;
 	struct store_config config = {
 		.data_dir = program->stand_in[0] ? program->stand_in : program->config.data_dir,
 		.quota_bytes = program->config.quota_backend_bytes,
@@ -140,9 +154,9 @@ static bool open_store(struct program *program)
 		.clock = &clock_system,
 		.listener = program_listener(program),
 		.consent = pair_consent(program->pair),
-		.check_put = program->sync || program->pair ? check_replicated_put
-							    : takeover_guard_check,
-		.check_delete = program->sync ? encrypted_guard_check : NULL,
+		.check_put =
+			will_sync || program->pair ? check_replicated_put : takeover_guard_check,
+		.check_delete = will_sync ? encrypted_guard_check : NULL,
 	};
 	static char why[PROBLEM_BYTES]; /* static, because the store keeps the pointer */
 	enum err e;
@@ -170,6 +184,8 @@ static bool open_store(struct program *program)
 		e = hub_new(program->store, &program->hub);
 	if (!e && program->sync)
 		e = open_sync_data(program);
+	if (!e && program->damaged_sync_file)
+		e = sync_stop_begin(program);
 	if (!e)
 		e = pair_link(program->pair, program->store, program->problem);
 	if (!e)
@@ -350,6 +366,7 @@ static enum err start_self_check(struct program *program)
 		.control = program->control,
 		.pod_socket = program->pod_socket,
 		.consider_repair = self_repair_consider,
+		.check_sync = sync_stop_check,
 		.summarize = server_problems_summarize,
 		.context = program,
 	};
@@ -425,7 +442,7 @@ bool serve_start(struct program *program)
 
 	paired_choose_store(program);
 	if (audit_open(config, program->problem) || !parse_urls(program) ||
-	    (!program->stand_in[0] && (!hosting_open(program) || !open_sync(program))) ||
+	    (!program->stand_in[0] && !open_sync_unless_damaged(program)) ||
 	    !paired_open(program) || !open_store(program) || !open_rpc(program) ||
 	    !open_port(program) || !open_control(program))
 		return false;

@@ -92,11 +92,23 @@ static void add_client_wait(struct program *program, struct problems *problems)
 		problems_report(problems, waiting, "Clients wait until %s is complete.", merge);
 }
 
-static void add_files(const struct self_report *report, struct problems *problems)
+static void add_files(const struct program *program, const struct self_report *report,
+		      struct problems *problems)
 {
+	const char *stopped_by = program->damaged_sync_file;
+
+	if (stopped_by)
+		problems_report(problems,
+				problem_of(PROBLEM_STATE_FILE_INVALID,
+					   "Correct the file, or restore it from a backup. kedge "
+					   "then restarts and resumes sync by itself."),
+				"Sync is stopped, but clients are served: %s.",
+				program->sync_damage);
 	for (size_t i = 0; i < report->files.count; i++) {
 		const struct file_fault *file = &report->files.list[i];
 
+		if (stopped_by && !strcmp(basename(file->name), stopped_by))
+			continue;
 		problems_report(problems, problem_of(PROBLEM_STATE_FILE_INVALID, file->remedy),
 				"`%s` in the %s directory %s.", file->name,
 				file->directory == IN_CERT_DIR ? "certificate" : "data",
@@ -282,7 +294,7 @@ static void collect_without_sync(struct program *program, struct problems *probl
 	add_health(program, now_s, problems);
 	add_commits(program, &report, problems);
 	add_client_wait(program, problems);
-	add_files(&report, problems);
+	add_files(program, &report, problems);
 	add_repairs(&report, problems);
 	add_process(program, &report, now_s, problems);
 	add_clock(program, now_s, problems);

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/app/runtime/sync_stop.h"
+
+#include "shim/app/runtime/program.h"
+#include "shim/app/runtime/stop_signals.h"
+#include "shim/base/log.h"
+#include "sync/enrol/identity_damage.h"
+#include "sync/host/pair_role.h"
+
+const char *sync_stop_cause(const struct config *config, char problem[PROBLEM_BYTES])
+{
+	return config->sync_etcd[0] ? NULL : identity_damage_find(config->data_dir, problem);
+}
+
+/* A member without sync would keep its watermarks in an unfenced promotion, and later send its
+ * writes with dots that the other member has used too. */
+enum err sync_stop_begin(struct program *program)
+{
+	log_error("sync is stopped because a file is damaged; clients are still served",
+		  LOG_STRING("error", program->sync_damage));
+	return program->pair ? pair_duty_forget_watermarks(program->config.data_dir) : ERR_OK;
+}
+
+/* If another file is damaged now, the restart brings the report up to date. */
+void sync_stop_check(void *context)
+{
+	struct program *program = context;
+	char problem[PROBLEM_BYTES] = "";
+	const char *name;
+
+	if (!program->damaged_sync_file)
+		return;
+	name = sync_stop_cause(&program->config, problem);
+	if (name && !strcmp(name, program->damaged_sync_file))
+		return;
+	atomic_store(&program->hands_over, true);
+	if (atomic_exchange(&program->restarts, true))
+		return;
+	log_info("restarting kedge to resume sync");
+	stop_signals_end_run();
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* sync_stop.h - a server whose sync identity is damaged serves its clients without sync.
+ *
+ * The rows that it writes have no sync metadata.  They replicate later, like rows from before a
+ * site joined its hub (sync/engine/attach.c).  The server restarts when the file is valid again.
+ *
+ * Threads: sync_stop_check() runs on the thread of the self-check, the others during the start. */
+#ifndef SHIM_APP_RUNTIME_SYNC_STOP_H
+#define SHIM_APP_RUNTIME_SYNC_STOP_H
+
+#include "shim/app/config/config.h"
+#include "shim/base/problem.h"
+
+struct program;
+
+/* The name of the file in DATA_DIR/sync because of which a server would start without sync, or
+ * NULL.  A hub on etcd has nothing else to serve, so it refuses to start instead. */
+const char *sync_stop_cause(const struct config *config, char problem[PROBLEM_BYTES]);
+/* Call it when the store is open, and before clients can write. */
+enum err sync_stop_begin(struct program *program);
+void sync_stop_check(void *context);
+
+#endif
