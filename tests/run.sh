@@ -127,6 +127,7 @@ part removed_invitations tests/sync/hub/removed_invitations.py build/kedge
 part hub_restored tests/sync/hub/restored.sh
 part site_recovery tests/sync/hub/recovery.py build/kedge
 part lost_owners tests/sync/hub/lost_owners.py build/kedge
+part mismatch tests/sync/hub/mismatch.py build/kedge
 part hub_reports tests/sync/hub/reports.sh
 part hub_addresses tests/sync/hub/addresses.py build/kedge tokens
 part machine_reports tests/sync/hub/machine_reports.py build/kedge shared_etcd changes identities proxy unprivileged
