@@ -232,7 +232,7 @@ static enum err open_store(const struct store_config *config, enum open_mode mod
 		e = lessor_new(&store->lessor);
 	if (!e && !is_scratch)
 		e = datadir_lock(store->data_dir, &store->lock_fd, problem);
-	if (!e && config->survives_full_disk)
+	if (!e && private_index_is_allowed(config->data_dir))
 		private_index_begin(store->data_dir, STORE_DB_NAME, mode == OPEN_WITHOUT_SPACE);
 	if (!e)
 		e = open_rest(store, &conn, problem);
@@ -252,7 +252,7 @@ enum err store_open(const struct store_config *config, struct store **ret_store,
 	char ignored[STORE_PROBLEM_BYTES] = "";
 
 	/* The second attempt adopts no foreign pages, so its errors do not prove damage. */
-	if (e != ERR_NO_SPACE || !config->survives_full_disk ||
+	if (e != ERR_NO_SPACE || !private_index_is_allowed(config->data_dir) ||
 	    open_store(config, OPEN_WITHOUT_SPACE, ret_store, ignored))
 		return e;
 	log_warn("the disk is full, so kedge serves only reads. It restarts when there is space",
@@ -306,7 +306,7 @@ void store_close(struct store *store)
 		seen_set(&store->seen, store->identity.cluster_id, store_settled(store));
 	seen_close(&store->seen);
 	writer_free(store->writer); /* the last connection: folds the WAL into the database */
-	if (store->config.survives_full_disk)
+	if (store->lock_fd >= 0 && private_index_is_allowed(store->data_dir))
 		private_index_end();
 	index_free(store->index);
 	value_cache_free(store->values);

@@ -12,6 +12,7 @@
 #include "shim/repair/repair_log.h"
 #include "shim/snapshot/check.h"
 #include "shim/store/db/read_error.h"
+#include "shim/store/db/room.h"
 #include "shim/store/files/data_files.h"
 #include "shim/store/load.h"
 
@@ -23,6 +24,11 @@ void self_repair_consider(void *context, char obstacle[PROBLEM_BYTES])
 	struct verifier_state state = verifier_state(program->verifier);
 	struct store_stats stats;
 
+	if (room_wants_restart(program->store) && !atomic_exchange(&program->restarts, true)) {
+		log_info("restarting kedge", LOG_STRING("why", "the disk has space again"));
+		stop_signals_end_run();
+		return;
+	}
 	if (program->pair || !state.is_confirmed ||
 	    (!state.is_repairable && repair_log_count(data_dir, REPAIR_REPORTED_DAYS)))
 		return;

@@ -10,7 +10,8 @@
 struct program;
 
 /* Stops the server if the verifier has found damage, unless `obstacle` says why a repair cannot
- * begin.  The context is the program.  It runs on the thread of the self-check. */
+ * begin.  It also restarts a server that a full disk has left unable to write, once there is space.
+ * The context is the program.  It runs on the thread of the self-check. */
 void self_repair_consider(void *context, char obstacle[PROBLEM_BYTES]);
 /* Saves what the repair needs from the stopped store, directly before store_close(). */
 void self_repair_remember(struct program *program);

@@ -30,6 +30,7 @@
 #include "shim/pair/forward/forward.h"
 #include "shim/pair/pair.h"
 #include "shim/rpc/wait_queue_key.h"
+#include "shim/store/vfs/private_index.h"
 #include "sync/link/proxy.h"
 
 #include <malloc.h>
@@ -203,6 +204,7 @@ static int run(struct program *program)
 	vitals_init(&program->vitals);
 	self_check_init(&program->self_check);
 	lockout_init(&program->lockout, &program->config, &program->rpc, &clock_system);
+	private_index_allow(program->config.data_dir);
 	if (!serve_start(program)) {
 		log_error("failed to start etcd", LOG_STRING("error", program->problem));
 		systemd_notify(&program->systemd, "STATUS=%s", program->problem);

@@ -20,6 +20,7 @@
 #define REGIONS_MAX 8192	      /* enough for a WAL of 64 GiB */
 
 static struct {
+	const char *allowed_dir;
 	char db_path[PATH_MAX], path[PATH_MAX + 8];
 	bool is_on_heap; /* the index was private from the start */
 	atomic_bool is_on;
@@ -86,6 +87,16 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
 }
 
 /* --- the store's calls ------------------------------------------------------------------------ */
+
+void private_index_allow(const char *data_dir)
+{
+	own.allowed_dir = data_dir;
+}
+
+bool private_index_is_allowed(const char *data_dir)
+{
+	return own.allowed_dir && !strcmp(data_dir, own.allowed_dir);
+}
 
 void private_index_begin(const char *data_dir, const char *name, bool is_private)
 {

@@ -16,6 +16,10 @@
 #include <sqlite3.h>
 #include <stdbool.h>
 
+/* Selects the database, before any thread opens it.  The caller keeps the text. */
+void private_index_allow(const char *data_dir);
+bool private_index_is_allowed(const char *data_dir);
+
 /* The process must not have the database open during these two calls.  Without `is_private`, the
  * index is shared until a SIGBUS. */
 void private_index_begin(const char *data_dir, const char *name, bool is_private);
