@@ -15,8 +15,8 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 from checks import eventually, happens, require, soon  # noqa: E402
 from data_files import TABLE, row_of, unlisted  # noqa: E402
-from machines import (PREFIX, ROOT, TWIN, Etcd, Member, alerts, becomes_healthy, encode, hub_and_site, run_all,  # noqa: E402
-                      single, start_hub, status, values)
+from machines import (PREFIX, ROOT, TWIN, Etcd, Member, alerts, becomes_healthy, encode, hub_and_site,  # noqa: E402
+                      old_program, run_all, single, start_hub, status, values)
 
 INVALID = "KedgeStateFileInvalid"
 DAMAGE = {"garbage": lambda content: random.Random(1).randbytes(len(content) or 100),
@@ -77,7 +77,8 @@ class Setting:
             self.etcd = Etcd(site, "etcd") if kind == "etcd" else None
             if self.etcd:
                 self.etcd.start()
-            self.hub, self.writer = hub_and_site(site, *(["--sync-etcd", "http://" + self.etcd.address] if self.etcd else []))
+            flags = ["--sync-etcd", "http://" + self.etcd.address] if self.etcd else []
+            self.hub, self.writer = hub_and_site(site, *flags)
             self.victim = self.writer if kind == "site" else self.hub
         self.works()
 
@@ -309,7 +310,7 @@ def member_gets_the_peers_copy(site, role, name, how="corrupt"):
     require("no loss is reported", not (path.parents[1] / "kedge.loss").exists())
 
 
-def lone_member_serves(site):
+def lone_member_serves(site, peer="current"):
     hub = start_hub(site)
     a, b = site.create(hub=hub)
     a.put(PREFIX + "before")
@@ -319,6 +320,8 @@ def lone_member_serves(site):
     stop_sync(a, "site.pem")
     a.put(PREFIX + "meanwhile")
     require("the next incarnation is a new one", not list(a.directory.glob("sync/witness*")))
+    if peer == "old":
+        b.program = old_program()
     b.start()
     eventually("the hub has both writes", lambda: set(values(hub, TWIN + PREFIX)) == {"before", "meanwhile"})
     site.in_sync()
@@ -350,7 +353,8 @@ def newer_files_stay(site):
     b.start()
     eventually("sync resumes", lambda: status(a) and not is_stopped(a))
     site.in_sync()
-    soon("both list the site", lambda: all("newer" in (each.directory / "sync/sites.txt").read_text() for each in (a, b)))
+    lists = [each.directory / "sync/sites.txt" for each in (a, b)]
+    soon("both list the site", lambda: all("newer" in path.read_text() for path in lists))
 
 
 KINDS = "site", "hub", "single", "member"
@@ -361,6 +365,7 @@ SHORT = [*(f"each_file:{kind}" for kind in KINDS), "manual_lists_each_file", "un
          "newer_files_stay"]
 LONG = [*(f"each_file:{kind}:{how}" for kind in (*KINDS, "etcd") for how in DAMAGE),
         "writes_arrive_later:site:site.pem:missing:compacts", "writes_arrive_later:hub:sites.txt",
+        "lone_member_serves:old",
         *(f"member_gets_the_peers_copy:{role}:{name}" for role in ("leader", "follower")
           for name in ("site.pem", "ca.pem", "sites.txt"))]
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT))
