@@ -236,7 +236,7 @@ if unshare -m true 2>/dev/null; then
 		exec timeout 10 "$1" serve --data-dir "$0" --listen-client-urls "$2" --advertise-client-urls "$2"' \
 		"$work/full" "$kedge" "$plain" 2>"$work/second"
 	ok "a full disk ends the start" [ $? = 1 ]
-	ok "and is named" says 'kedge.lock: No space left on device' "$work/second"
+	ok "and is named" says 'kedge.db: the disk is full' "$work/second"
 fi
 ok "serves TLS and a unix socket" start "$work/tls" --listen-client-urls "$url,unix://$sock" \
 	--cert-file "$work/server.crt" --key-file "$work/server.key" \
