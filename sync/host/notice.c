@@ -44,8 +44,7 @@ static const char *const texts[NOTICE_KINDS] = {
 	[NOTICE_OWNERS_BACK] = "sync: lost objects are back; kube-controller-manager must restart",
 	[NOTICE_RESENT] = "sync: a resent write may undo a deletion; see `kedge conflicts list`",
 	[NOTICE_JOURNAL_FULL] = "sync: the conflict journal is full; dropped its oldest values",
-	[NOTICE_MISMATCH] = "sync: a key differs at the peer although no write explains it, so one "
-			    "of the two databases is damaged; see `kedge pending list`",
+	[NOTICE_MISMATCH] = "sync: a key differs at the peer because a database is damaged",
 };
 
 /* The switch has no default, so the compiler reports a new kind, which also needs a text. */
