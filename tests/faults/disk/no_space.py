@@ -271,6 +271,7 @@ with_sync:hub:btrfs:stop pair_member:ext4:stop pair_member:ext4:kill lone_leader
 
 if __name__ == "__main__":
     if not os.environ.get("IN_MOUNT_NAMESPACE") and succeeds("unshare", "--mount", "true"):
+        # The unprivileged user may be unable to reach the caller's TMPDIR.
         os.execvpe("unshare", ["unshare", "--mount", sys.executable, *sys.argv],
-                   {**os.environ, "IN_MOUNT_NAMESPACE": "1"})
+                   {**os.environ, "IN_MOUNT_NAMESPACE": "1", "TMPDIR": "/tmp"})
     sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS, parallel=4))
