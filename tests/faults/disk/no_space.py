@@ -118,6 +118,21 @@ def alone(site, kind, how):
         recovers(disk, server, ledger)
 
 
+def little_space(site):
+    """A delete would fit, but other processes could not see it in the index."""
+    server, ledger = single(site), Ledger()
+    with Disk(site, "tmpfs") as disk:
+        disk.take(server)
+        ledger.write(server, 2)
+        restart_without_space(disk, server, "stop")
+        ledger.check(server)
+        disk.fill(leaving=MIB // 2)
+        with contextlib.suppress(OSError):
+            server.call("kv/deleterange", key=encode(PREFIX + "key-0"))
+        require("the delete is refused", ledger.is_served_by(server))
+        recovers(disk, server, ledger)
+
+
 def deferred_writes(site):
     """The revisions of lost deferred writes are skipped, although the skip cannot be stored."""
     site.flags["single"] = ["--light-writes"]
@@ -266,8 +281,9 @@ def repair_frees_the_reserve(site):
 
 
 SCENARIOS = """alone:tmpfs:stop alone:ext4:stop alone:ext4:kill alone:btrfs:stop alone:btrfs:kill deferred_writes
-other_readers running_on_btrfs with_sync:site:ext4:stop with_sync:site:btrfs:kill with_sync:hub:ext4:kill
-with_sync:hub:btrfs:stop pair_member:ext4:stop pair_member:ext4:kill lone_leader repair_frees_the_reserve""".split()
+little_space other_readers running_on_btrfs with_sync:site:ext4:stop with_sync:site:btrfs:kill
+with_sync:hub:ext4:kill with_sync:hub:btrfs:stop pair_member:ext4:stop pair_member:ext4:kill lone_leader
+repair_frees_the_reserve""".split()
 
 if __name__ == "__main__":
     if not os.environ.get("IN_MOUNT_NAMESPACE") and succeeds("unshare", "--mount", "true"):
