@@ -13,6 +13,7 @@ from machines import (EVENT, PREFIX, TWIN, Etcd, Member, alerts, encode, metric,
 from recovery import delete, destroy, objects, serve, start, write  # noqa: E402
 
 COMPARE_OFTEN = ["--sync-compare-interval", "1s"]
+COMPARE_NEVER = ["--sync-compare-interval", "0"]
 INTACT = {"lost": "1", "outdated": "2", "later": "1"}
 DAMAGED = {"outdated": "1", "revived": "1", "later": "1"}
 NAMES = {"lost", "outdated", "revived"}
@@ -124,20 +125,30 @@ def operator_decides(site, where):
 
 
 def both_check(site):
-    """Each database also has a corrupt old value, which only a complete check reads."""
-    hub, shop = connect(site)
-    damage(hub, shop, shop)
-    start(shop)
+    """After its daily scan, each database gets a corrupt value that only a complete check reads."""
+    site.flags["shop"] = COMPARE_NEVER
+    hub, shop = connect(site, *COMPARE_NEVER)
+    damage(hub, shop, hub)
+    start(hub)
     for server in shop, hub:
         server.put("filler", "x" * 5000 + "DOOMED" + "x" * 5000)
         server.put("filler")
-        server.stop()
-        destroy(server, "DOOMED", whole_page=False)
-    shop.flags = shop.flags + COMPARE_OFTEN
+    write(shop, "up", "1")  # A comparison reads the log after the newest replicated row.
+    eventually("the write arrives", lambda: "up" in objects(hub))
+    shop.must("pause")
+    shop.stop()
+    hub.stop()
+    shop.flags = COMPARE_OFTEN
     start(hub, shop)
+    for server in shop, hub:
+        eventually("the daily scan has passed", lambda: metric(server, "kedge_verified_timestamp_seconds"))
+        destroy(server, "DOOMED", whole_page=False)
+    shop.must("resume")
     for server in shop, hub:
         eventually(f"{server.directory.name} checks its database",
                    lambda: "the database is corrupt" in server.log.read_text())
+        require("the mismatch has caused the check",
+                "a key differs at the peer" in server.log.read_text().partition("the database is corrupt")[0])
 
 
 def old_peer(site, old, where):
@@ -148,7 +159,7 @@ def old_peer(site, old, where):
     damage(hub, shop, victim)
     for server in new, peer:
         server.stop()
-        server.flags = server.flags + (COMPARE_OFTEN if server is new else ["--sync-compare-interval", "0"])
+        server.flags = server.flags + (COMPARE_OFTEN if server is new else COMPARE_NEVER)
         start(server)
     reports(new)
     peer.stop()
