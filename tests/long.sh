@@ -43,11 +43,11 @@ part health tests/faults/unattended/health.py build/kedge --long
 # shellcheck disable=SC2016
 part hub_addresses bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests/sync/hub/addresses.py build/kedge'
 part machine_reports bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests/sync/hub/machine_reports.py build/kedge'
-part mismatch bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub/mismatch.py build/kedge --long'
-part site_recovery bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/sync/hub/recovery.py build/kedge --long'
+part mismatch bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.6.0) exec tests/sync/hub/mismatch.py build/kedge --long'
+part site_recovery bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.5.0) exec tests/sync/hub/recovery.py build/kedge --long'
 part problem_views tests/faults/unattended/views.py build/kedge --long
 part health_certificates tests/faults/unattended/certificates.py build/kedge --long
-part pair_repair bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh) exec tests/faults/unattended/repair.py build/kedge --long'
+part pair_repair bash -c 'OLD_KEDGE=$(tests/upgrade/build.sh 0.6.0) exec tests/faults/unattended/repair.py build/kedge --long'
 part year tests/faults/unattended/year.py build/kedge "${YEAR_DAYS:-365}"
 part pair_split tests/pair/split.sh --rounds "${PAIR_ROUNDS:-50}"
 part pair_split_hub tests/pair/split.sh --hub --rounds "${PAIR_HUB_ROUNDS:-20}"
