@@ -78,8 +78,6 @@ class Disk:
 
 
 def restart_without_space(disk, member, how):
-    """The disk is filled again while the server is down, because a stop releases the WAL."""
-    disk.fill()
     member.kill() if how == "kill" else member.stop()
     disk.fill()
     member.start()
@@ -137,7 +135,7 @@ def deferred_writes(site):
     """The revisions of lost deferred writes are skipped, although the skip cannot be stored."""
     site.flags["single"] = ["--light-writes"]
     server, ledger = single(site), Ledger()
-    with Disk(site, "tmpfs") as disk:
+    with Disk(site, "ext4") as disk:
         disk.take(server)
         ledger.write(server, 2)
         server.put(EVENT, '{"apiVersion":"v1","kind":"Event"}')
@@ -147,6 +145,7 @@ def deferred_writes(site):
         for step in "kill", "stop":
             restart_without_space(disk, server, step)
             ledger.check(server)
+            require("the start could not write", "serves only reads" in server.log.read_text())
             skipped_to = server.revision()
             require("the revision is new", skipped_to > seen)
         recovers(disk, server, ledger)
