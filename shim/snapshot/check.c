@@ -189,7 +189,9 @@ enum err store_check(const char *data_dir, struct check_report *report,
 			db_path);
 	else
 		e = examine(db_path, report, problem);
-	if (e && !problem[0])
+	if (e == ERR_NO_SPACE)
+		problem_say(problem, e, "the disk is full. Free some space");
+	else if (e && !problem[0])
 		problem_say(problem, e, "%s: %s", db_path, err_text(e));
 	free(db_path);
 	return e;

@@ -6,6 +6,7 @@
 #include "shim/store/client_wait.h"
 #include "shim/store/db/rival.h"
 #include "shim/store/db/room.h"
+#include "shim/store/vfs/private_index.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -89,6 +90,10 @@ static void say_no_space(const struct store *store, struct store_obstacle *obsta
 		say(obstacle, "disk-full", "free some disk space; writes resume automatically",
 		    "the disk has only %lld MiB free, and clients wait for an unfinished merge",
 		    free_mib(store));
+	else if (is_disk_full && private_index_is_on())
+		say(obstacle, "disk-full",
+		    "free disk space that other files use; writes resume automatically",
+		    "the disk is full, so kedge serves only reads and also refuses deletes");
 	else if (is_disk_full || room_bytes(store, ROOM_FOR_CLIENTS) <= 0)
 		say(obstacle, "disk-full",
 		    "free some disk space, or delete keys and compact; writes resume automatically",

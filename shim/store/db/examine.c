@@ -3,6 +3,7 @@
 
 #include "shim/base/plain.h"
 #include "shim/store/db/small_tables.h"
+#include "shim/store/db/wal.h"
 #include "shim/store/load.h"
 
 #include <stdarg.h>
@@ -74,6 +75,9 @@ enum err check_structure(struct examined *examined)
 		return ERR_OK;
 	if (code == SQLITE_INTERRUPT)
 		return ERR_STOPPED;
+	if (code == SQLITE_FULL ||
+	    ((code & 0xff) == SQLITE_CANTOPEN && wal_has_no_space(sqlite3_db_filename(db, "main"))))
+		return ERR_NO_SPACE;
 	if ((code & 0xff) == SQLITE_BUSY ||
 	    (code & 0xff) == SQLITE_CANTOPEN) /* no sign of damage */
 		return conn_error(&examined->conn, code, "checking the database");

@@ -3,6 +3,7 @@
 
 #include "shim/store/db/read_error.h"
 #include "shim/store/db/small_tables.h"
+#include "shim/store/db/wal.h"
 #include "shim/store/read/pin.h"
 #include "shim/store/vfs/pages.h"
 #include "shim/store/vfs/private_index.h"
@@ -38,14 +39,15 @@ static enum err probe_failed(sqlite3 *db, const char *path, char *problem)
 			"cannot open %s: it is not a kedge database, or its first page is corrupt. "
 			"Choose another --data-dir, or restore a snapshot into a new one",
 			path);
+	/* Even a reader must create the WAL and its index. */
+	if (code == SQLITE_FULL || (code == SQLITE_CANTOPEN && wal_has_no_space(path)))
+		return problem_say(problem, ERR_NO_SPACE,
+				   "cannot open %s: the disk is full. Free some space", path);
 	if (code == SQLITE_CANTOPEN || code == SQLITE_PERM || code == SQLITE_READONLY)
 		return problem_say(problem, ERR_STORAGE,
 				   "cannot open %s for reading and writing: %s. Check the owner "
 				   "and permissions of the file and its directory",
 				   path, sqlite3_errmsg(db));
-	if (code == SQLITE_FULL) /* Even a reader must create the index of the WAL. */
-		return problem_say(problem, ERR_NO_SPACE,
-				   "cannot open %s: the disk is full. Free some space", path);
 	if (code == SQLITE_CORRUPT || sqlite3_extended_errcode(db) == SQLITE_IOERR_DATA ||
 	    read_error_note(sqlite3_extended_errcode(db) == SQLITE_IOERR_CORRUPTFS))
 		return problem_say(

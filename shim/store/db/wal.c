@@ -8,6 +8,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -125,6 +127,19 @@ enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 static bool is_full(int error)
 {
 	return error == ENOSPC || error == EDQUOT;
+}
+
+bool wal_has_no_space(const char *db_path)
+{
+	char path[PATH_MAX];
+	int fd;
+
+	snprintf(path, sizeof(path), "%s", db_path);
+	fd = open(dirname(path), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return is_full(errno);
+	close(fd);
+	return false;
 }
 
 /* Every byte as it is.  Returns an errno. */

@@ -30,6 +30,9 @@ bool wal_has_repair_notice(const char *db_path);
 /* Whether another process has the database open, which this one must not.  If none has, opening it
  * runs SQLite's recovery, which destroys the evidence that wal_check() needs. */
 bool wal_is_in_use(const char *db_path);
+/* Whether the disk has no space for a new file next to the database, such as the WAL or its index.
+ * SQLite reports that as SQLITE_CANTOPEN, and loses the errno.  Any thread may call this. */
+bool wal_has_no_space(const char *db_path);
 
 /* Writes the WAL, if there is one, over itself and syncs it.  After a sync that failed Linux takes
  * the pages for clean: they can be read, the next sync succeeds, and they are not on the disk.  A

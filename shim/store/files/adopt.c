@@ -80,10 +80,11 @@ static bool is_proven(struct adoption *adoption)
 {
 	struct examined *examined = &adoption->examined;
 	struct schema_numbers numbers;
+	enum err e = check_structure(examined);
 
-	if (!check_structure(examined))
+	if (!e)
 		check_small(examined, &numbers);
-	return !adoption->report.findings;
+	return e != ERR_NO_SPACE && !adoption->report.findings;
 }
 
 /* --- making it ours --------------------------------------------------------------------------- */
@@ -261,7 +262,7 @@ enum adoption_need adopt_would(const char *db_path)
 	snprintf(wal_path, sizeof(wal_path), "%s-wal", db_path);
 	had_wal = !access(wal_path, F_OK);
 	if (!check_open(&adoption->examined, db_path, false) && has_foreign_pages(adoption) &&
-		is_kedges(&adoption->examined.conn, &adoption->shape) && is_proven(adoption))
+	    is_kedges(&adoption->examined.conn, &adoption->shape) && is_proven(adoption))
 		need = has_our_shape(&adoption->shape) ? ADOPT_CHECKSUMS : ADOPT_LAYOUT;
 	/* SQLite then removes the empty WAL and the index that this connection has created. */
 	if (adoption->examined.conn.db && !had_wal && !stat(wal_path, &wal) && !wal.st_size)

@@ -116,6 +116,36 @@ def alone(site, kind, how):
         recovers(disk, server, ledger)
 
 
+def check_without_space(site):
+    server = single(site)
+    with Disk(site, "tmpfs") as disk:
+        disk.take(server)
+        server.stop()
+        disk.fill()
+        done = server.command("check")
+        require(f"the check names the disk instead of corruption: {done.stderr}",
+                done.returncode == 1 and "the disk is full" in done.stderr)
+        disk.free()
+        server.must("check")
+
+
+def no_inodes(site):
+    """SQLite cannot create the WAL, and does not say why."""
+    server = single(site)
+    with Disk(site, "tmpfs") as disk:
+        disk.take(server)
+        server.stop()
+        subprocess.run(["mount", "-o", "remount,nr_inodes=64", disk.path], check=True)
+        with contextlib.suppress(OSError):
+            for number in range(64):
+                (disk.path / str(number)).touch()
+        url = "http://127.0.0.1:0"
+        for command in ["check"], ["serve", "--listen-client-urls", url, "--advertise-client-urls", url]:
+            done = server.command(*command)
+            require(f"{command[0]} names the disk: {done.stderr}",
+                    done.returncode == 1 and "the disk is full" in done.stderr)
+
+
 def little_space(site):
     """A delete would fit, but other processes could not see it in the index."""
     server, ledger = single(site), Ledger()
@@ -124,6 +154,8 @@ def little_space(site):
         ledger.write(server, 2)
         restart_without_space(disk, server, "stop")
         ledger.check(server)
+        text = server.command("status").stdout
+        require(f"the status does not advise deletes: {text}", "refuses deletes" in text and "delete keys" not in text)
         disk.fill(leaving=MIB // 2)
         with contextlib.suppress(OSError):
             server.call("kv/deleterange", key=encode(PREFIX + "key-0"))
@@ -282,7 +314,7 @@ def repair_frees_the_reserve(site):
 SCENARIOS = """alone:tmpfs:stop alone:ext4:stop alone:ext4:kill alone:btrfs:stop alone:btrfs:kill deferred_writes
 little_space other_readers running_on_btrfs with_sync:site:ext4:stop with_sync:site:btrfs:kill
 with_sync:hub:ext4:kill with_sync:hub:btrfs:stop pair_member:ext4:stop pair_member:ext4:kill lone_leader
-repair_frees_the_reserve""".split()
+repair_frees_the_reserve check_without_space no_inodes""".split()
 
 if __name__ == "__main__":
     if not os.environ.get("IN_MOUNT_NAMESPACE") and succeeds("unshare", "--mount", "true"):
