@@ -129,11 +129,12 @@ enum err identity_load(const char *folder, struct identity_file *ret_identity,
 	enum err e = file_read(folder, IDENTITY_FILE, &text, &found, problem);
 
 	if (!e && found && !identity_parse(buffer_bytes(&text), &identity))
-		e = problem_say(problem, ERR_DAMAGED,
-				"%.200s/" IDENTITY_FILE
-				" is corrupt. Restore it from a backup, or run `kedge join "
-				"--replace -` with a new token",
-				folder);
+		e = problem_say(
+			problem, ERR_DAMAGED,
+			"%.200s/" IDENTITY_FILE
+			" is corrupt. Restore it from a backup, or run `kedge join "
+			"--replace -` with a new token from `kedge site replace NAME` at the hub",
+			folder);
 	secret_fini(&text);
 	if (e)
 		identity_fini(&identity);

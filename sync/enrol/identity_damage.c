@@ -33,7 +33,9 @@ static const char *check_site(const char *folder, char problem[ENROL_PROBLEM_BYT
 
 	identity_fini(&identity);
 	if (is_lost)
-		return missing(folder, IDENTITY_FILE, "run `kedge join -` with a new token",
+		return missing(folder, IDENTITY_FILE,
+			       "run `kedge join -` with a new token from `kedge site replace NAME` "
+			       "at the hub",
 			       problem);
 	return e ? IDENTITY_FILE : NULL;
 }

@@ -53,7 +53,13 @@ static const char *remedy_of(struct reply *reply, const struct held_set *set,
 {
 	const struct held_decision *waiting = site_holds_waiting(engine_of(reply), set->id);
 	const char *site = site_name(reply);
+	struct conflict_counts counts;
 
+	/* The site reports a mismatch with this reason, and the hub may hold the same objects. */
+	if (!set->id && set->reason == HELD_REASON_UNFIT &&
+	    !engine_conflicts(engine_of(reply), &counts) && counts.mismatched)
+		return AT_SITE ". If an object differs because of damage and the hub lists it too, "
+			       "you can approve or reject it on either server";
 	if (!set->id && (set->reason == HELD_REASON_GUARD || set->reason == HELD_REASON_BREAKER))
 		return AT_SITE ". Only the site can decide, because a gate, a write restriction or "
 			       "a limit that is set there applies too";

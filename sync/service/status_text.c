@@ -193,6 +193,20 @@ static void add_unreplicated(const char *site, json_t *objects, json_t *problems
 			json_array_append_new(problems, json_sprintf("%s: %s: %s", site, key, why));
 }
 
+static void add_mismatched(const char *site, const json_t *keys, json_t *problems)
+{
+	json_t *line = json_sprintf("warning: %s: The objects that differ include", site);
+
+	for (size_t i = 0; line && i < json_array_size(keys); i++) {
+		json_t *longer = json_sprintf("%s%s %s", json_string_value(line), i ? "," : "",
+					      json_string_value(json_array_get(keys, i)));
+
+		json_decref(line);
+		line = longer;
+	}
+	json_array_append_new(problems, line);
+}
+
 /* Any other member of a row is a problem.  It goes below the table, so that columns never
  * change. */
 static void add_problems(json_t *row, json_t *problems)
@@ -215,6 +229,10 @@ static void add_problems(json_t *row, json_t *problems)
 			continue;
 		if (!strcmp(name, "not-replicated-objects")) {
 			add_unreplicated(site, value, problems);
+			continue;
+		}
+		if (!strcmp(name, "mismatched-keys")) {
+			add_mismatched(site, value, problems);
 			continue;
 		}
 		dumped = json_is_string(value) ? NULL : json_dumps(value, JSON_ENCODE_ANY);

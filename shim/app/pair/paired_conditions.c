@@ -241,6 +241,10 @@ static void add_alone(const struct condition_listing *list)
 			    : "Start the other member, or repair the network between the members. "
 			      "If that member is lost for good, " REPLACE_IT,
 		    DEGRADED "the other member is disconnected.%s", list->link_error);
+	else if (!list->view->has_space)
+		add(list, CONDITION_DEGRADED,
+		    "Free space on the disk, and run `kedge pair status` on the other member.",
+		    DEGRADED "the other member is not in sync. This member's disk is almost full.");
 	else if (peer->role == PAIR_WAITING || list->status->stream.is_declined)
 		add(list, CONDITION_DEGRADED,
 		    "Run `kedge pair status` on the other member to see why it waits.",

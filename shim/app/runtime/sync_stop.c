@@ -16,7 +16,7 @@ const char *sync_stop_cause(const struct config *config, char problem[PROBLEM_BY
  * writes with dots that the other member has used too. */
 enum err sync_stop_begin(struct program *program)
 {
-	log_error("sync is stopped because a file is damaged; clients are still served",
+	log_error("sync is stopped because a file is damaged",
 		  LOG_STRING("error", program->sync_damage));
 	return program->pair ? pair_duty_forget_watermarks(program->config.data_dir) : ERR_OK;
 }

@@ -102,8 +102,7 @@ static void add_files(const struct program *program, const struct self_report *r
 				problem_of(PROBLEM_STATE_FILE_INVALID,
 					   "Correct the file, or restore it from a backup. kedge "
 					   "then restarts and resumes sync by itself."),
-				"Sync is stopped, but clients are served: %s.",
-				program->sync_damage);
+				"Sync is stopped: %s.", program->sync_damage);
 	for (size_t i = 0; i < report->files.count; i++) {
 		const struct file_fault *file = &report->files.list[i];
 

@@ -3,6 +3,7 @@
 """mismatch.py KEDGE [--long | SCENARIO...] : sync does not spread damage that a server's own check cannot see."""
 import contextlib
 import pathlib
+import re
 import sqlite3
 import sys
 
@@ -101,6 +102,9 @@ def operator_decides(site, where):
     start(victim)
     reports(victim)
     reports(intact)
+    require("the text names the keys",
+            re.search(r"warning: shop: The objects that differ include \S+/lost, ", hub.command("status").stdout))
+    eventually("the hub offers to decide", lambda: "on either server" in hub.must("pending", "list", "--site", "shop"))
     require("the metric does not claim that they are in sync", metric(hub, 'kedge_sync_even{site="shop"}') == 0)
     write(shop, "up", "1")
     write(hub, "down", "1")

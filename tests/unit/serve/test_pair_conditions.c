@@ -89,6 +89,9 @@ static void test_a_leader_without_a_follower_is_degraded(void **state)
 	status->other = (struct peer_state){.number = 1, .role = PAIR_CATCHING_UP};
 	EXPECT("degraded");
 	assert_null(strstr(found.texts, "`kedge pair replace`"));
+	view.has_space = false;
+	EXPECT("degraded");
+	EXPECT_TEXT("disk is almost full");
 }
 
 static void test_the_check_after_a_start_needs_no_operator(void **state)
