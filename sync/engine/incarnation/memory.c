@@ -12,7 +12,7 @@ struct comparing {
 
 /* --- one point -------------------------------------------------------------------------------- */
 
-enum match { MATCH_UNKNOWN, MATCH_YES, MATCH_NO };
+enum match { MATCH_UNKNOWN, MATCH_YES, MATCH_NO, MATCH_NO_ROW };
 
 struct matching {
 	uint64_t hash;
@@ -30,13 +30,15 @@ static enum err match_row(void *context, const struct log_row *row)
 	e = row_meta_decode(row->meta, &matching->arena, &meta);
 	if (!e && row->meta.size && meta.tag == matching->hash)
 		matching->match = MATCH_YES;
+	else if (matching->match == MATCH_NO_ROW)
+		matching->match = MATCH_NO;
 	return e;
 }
 
 static enum match match_point(struct engine *engine, const struct chain_point *point)
 {
 	struct log_op op = {.from = point->revision - 1, .to = point->revision, .rows_max = 1};
-	struct matching matching = {.hash = point->hash, .match = MATCH_NO};
+	struct matching matching = {.hash = point->hash, .match = MATCH_NO_ROW};
 	int64_t to;
 	enum err e;
 
@@ -96,7 +98,22 @@ static enum match match_told(const struct comparing *comparing, const struct cha
 	return point->revision <= comparing->horizon ? MATCH_YES : MATCH_NO;
 }
 
-/* MATCH_NO: this site's log was another. */
+static bool has_acknowledged(const struct comparing *comparing, int64_t revision)
+{
+	const struct peer_record *record =
+		peer_record_of(comparing->engine, &comparing->hello->self.site);
+
+	for (int group = 0; record && group < GROUPS; group++)
+		if (record->acked[group] >= revision)
+			return true;
+	return false;
+}
+
+/* MATCH_NO means that this site's history has diverged from what the peer remembers.
+ *
+ * A rollback takes the peer's acknowledgment back together with the row.  If only the row is gone,
+ * the database is damaged.  A new incarnation would still claim the lost write, and its resync could
+ * delete the key at the peer.  A comparison finds that damage instead (mismatch.h). */
 static enum match heed_point(struct comparing *comparing, const struct chain_point *point)
 {
 	struct engine *engine = comparing->engine;
@@ -110,6 +127,8 @@ static enum match heed_point(struct comparing *comparing, const struct chain_poi
 		return MATCH_UNKNOWN;
 	if (point->revision <= store_settled(engine->store))
 		match = match_point(engine, point);
+	if (match == MATCH_NO_ROW)
+		match = of && has_acknowledged(comparing, point->revision) ? MATCH_YES : MATCH_NO;
 	if (!of)
 		return match == MATCH_NO ? MATCH_UNKNOWN : match;
 	return match == MATCH_UNKNOWN ? match_told(comparing, point) : match;

@@ -128,6 +128,31 @@ def operator_decides(site, where):
     eventually("the report ends", lambda: is_settled(hub) and is_settled(shop))
 
 
+def newest_row_is_lost(site):
+    """The hub remembers a row that the site lacks. That is no rollback, whose resync would bring a new write."""
+    hub, shop = connect(site)
+    shop.put(EVENT, "{}")
+    eventually("the event arrives, whose acknowledgment holds back the sweep of later rows", hub.events)
+    for name in "first", "lost":
+        write(shop, name, "1")
+        serve(objects(shop), hub)
+    eventually("both are in sync", lambda: row(hub).get("status") == row(shop).get("status") == "in sync")
+    shop.stop()
+    hub.stop()
+    start(shop)
+    shop.call("kv/compaction", revision=shop.revision())
+    with database(shop) as db:
+        db.execute("DELETE FROM log WHERE key = ?", [(PREFIX + "lost").encode()])
+        db.execute("DELETE FROM settings WHERE name IN ('live_revision', 'live_sum')")
+    shop.flags = shop.flags + COMPARE_OFTEN
+    start(shop)
+    write(shop, "offline", "1")
+    start(hub)
+    # If the site had not stored the acknowledgment yet, the loss is a rollback, and the key returns.
+    eventually("the key is held, or returns", lambda: row(hub).get("mismatched-keys") or "lost" in objects(shop))
+    serve(dict.fromkeys(["first", "lost", "offline"], "1"), hub)
+
+
 def both_check(site):
     """After its daily scan, each database gets a corrupt value that only a complete check reads."""
     site.flags["shop"] = COMPARE_NEVER
@@ -203,7 +228,7 @@ def hub_on_etcd(site):
     eventually("the report ends", lambda: is_settled(hub) and is_settled(shop))
 
 
-QUICK = "operator_decides:site operator_decides:hub both_check".split()
+QUICK = "operator_decides:site operator_decides:hub newest_row_is_lost both_check".split()
 LONG = "hub_on_etcd old_peer:site:old old_peer:site:new old_peer:hub:old old_peer:hub:new".split()
 
 if __name__ == "__main__":
