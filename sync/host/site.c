@@ -140,10 +140,10 @@ static void host_notice(void *context, const struct notice *notice)
 		restart_request_write();
 	if (notice->kind == NOTICE_MISMATCH)
 		site->recount_tick = 0;
-	if (notice->kind == NOTICE_MISMATCH && site->config.check_store && !site->config.mirror)
-		site->config.check_store(site->config.context);
 	notice_record_loss(notice, site->config.data_dir);
 	notice_log(notice, site->name, conn ? link_peer(conn->link)->name : "");
+	if (notice->kind == NOTICE_MISMATCH && site->config.check_store && !site->config.mirror)
+		site->config.check_store(site->config.context);
 }
 
 static void host_health(void *context, struct engine_peer *peer, const struct health *health)
