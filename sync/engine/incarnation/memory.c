@@ -112,8 +112,8 @@ static bool has_acknowledged(const struct comparing *comparing, int64_t revision
 /* MATCH_NO means that this site's history has diverged from what the peer remembers.
  *
  * A rollback takes the peer's acknowledgment back together with the row.  If only the row is gone,
- * the database is damaged.  A new incarnation would still claim the lost write, and its resync could
- * delete the key at the peer.  A comparison finds that damage instead (mismatch.h). */
+ * the database is damaged.  A new incarnation would still claim the lost write, and its resync
+ * could delete the key at the peer.  A comparison finds that damage instead (mismatch.h). */
 static enum match heed_point(struct comparing *comparing, const struct chain_point *point)
 {
 	struct engine *engine = comparing->engine;
