@@ -334,7 +334,7 @@ static enum err choose_durability(struct writer *writer)
 	return writer->batch.failed;
 }
 
-/* The commit after a complete checkpoint begins the WAL anew, so the checkpointed rows are then
+/* The commit after a complete checkpoint restarts the WAL, so the checkpointed rows are then
  * only in the database file.  A compaction makes the stored sum invalid. */
 static enum err store_sum(struct writer *writer)
 {
