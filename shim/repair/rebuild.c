@@ -290,25 +290,26 @@ static bool is_lost(const struct rebuild *rebuild)
 }
 
 /* Pages that another SQLite program wrote have no checksums, so they would look destroyed.  A
- * server has tried to adopt them at its start. */
+ * server has tried to adopt them at its start.  A file with another page layout is read from a
+ * converted copy, so that it stays unchanged if the repair is refused. */
 static enum err open_remains(struct rebuild *rebuild)
 {
-	const struct rebuild_options *options = rebuild->plan.options;
 	enum adoption_need need = ADOPT_NOTHING;
+	char copy_path[PATH_MAX + sizeof(FRESH_PART)];
+	bool may_be_foreign = !rebuild->plan.options->is_automatic && !rebuild->has_stub &&
+			      !wal_check(rebuild->db_path, rebuild->problem);
 	enum err e = ERR_OK;
 
-	if (!options->is_automatic && !rebuild->has_stub &&
-	    !wal_check(rebuild->db_path, rebuild->problem))
-		need = adopt_would(rebuild->db_path);
 	rebuild->problem[0] = 0;
-	if (need == ADOPT_LAYOUT && options->is_dry_run)
-		return problem_say(rebuild->problem, ERR_STORAGE,
-				   "another program has changed the page layout of the database, "
-				   "so a dry run cannot read it. Nothing was changed. To convert "
-				   "the database, start the server, or leave out --dry-run");
+	snprintf(copy_path, sizeof(copy_path), "%s" FRESH_PART, rebuild->db_path);
+	if (may_be_foreign)
+		e = adopt_into_copy(rebuild->db_path, &need, copy_path, rebuild->problem);
+	if (!e)
+		e = remains_open(need == ADOPT_LAYOUT ? copy_path : rebuild->db_path,
+				 need == ADOPT_CHECKSUMS, &rebuild->plan.own);
 	if (need == ADOPT_LAYOUT)
-		e = adopt(rebuild->db_path, rebuild->problem);
-	return e ? e : remains_open(rebuild->db_path, need == ADOPT_CHECKSUMS, &rebuild->plan.own);
+		unlink(copy_path);
+	return e || need == ADOPT_LAYOUT ? e : check_format(rebuild);
 }
 
 static enum err run(struct rebuild *rebuild)
@@ -337,8 +338,6 @@ static enum err run(struct rebuild *rebuild)
 	e = wait_for_readers(rebuild);
 	if (!e)
 		e = open_remains(rebuild);
-	if (!e)
-		e = check_format(rebuild);
 	if (!e)
 		e = make_plan(rebuild);
 	if (!e)

@@ -43,6 +43,10 @@ COMMANDS = {
         ("single", "repair --from snapshot --dry-run"),
         ("single", "repair --from garbage"),
         ("vacuumed", "repair --dry-run"),
+        ("resized", "repair --dry-run"),
+        ("resized", "repair --from garbage"),
+        ("dumped", "repair --dry-run"),
+        ("dumped", "repair --from garbage"),
         ("corrupt", "!repair --dry-run"),
         ("corrupt", "repair"),
         ("bare", "repair"),
@@ -186,7 +190,7 @@ def stopped(site):
     soon("the site syncs", (shop.directory / "sync/run").exists)
     for each in shop, hub, server:
         each.stop()
-    for name in "bare", "corrupt", "vacuumed", "member":
+    for name in "bare", "corrupt", "vacuumed", "resized", "dumped", "member":
         shutil.copytree(server.directory, top / name)
     (top / "empty").mkdir()
     (top / "garbage").write_text("not a snapshot\n")
@@ -197,8 +201,18 @@ def stopped(site):
     (top / "corrupt/kedge.db").write_bytes(bytes(100000))
     with contextlib.closing(sqlite3.connect(top / "vacuumed/kedge.db")) as database:
         database.executescript("VACUUM; ANALYZE")
+        dump = "\n".join(database.iterdump())
+    (top / "dumped/kedge.db").unlink()
+    for name, script in (("dumped", dump), ("resized", "PRAGMA journal_mode=DELETE; PRAGMA page_size=8192; "
+                                            "PRAGMA auto_vacuum=FULL; VACUUM; PRAGMA journal_mode=WAL")):
+        with contextlib.closing(sqlite3.connect(top / name / "kedge.db")) as database:
+            database.executescript(script)
     pair_token = Member(site, "member").ask("pair", "create", "--address", site.new_address())["token"]
     run_commands(site, "stopped", pair_token=pair_token, site_token=site_token)
+    for converted in Member(site, "resized"), Member(site, "dumped"):
+        converted.must("repair")
+        converted.start()
+        soon("a repair keeps the keys of a file with another layout", lambda: values(converted, "k") == {"ey": "value"})
 
 
 def config_map(name, value):

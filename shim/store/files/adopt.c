@@ -84,7 +84,7 @@ static bool is_proven(struct adoption *adoption)
 
 	if (!e)
 		check_small(examined, &numbers);
-	return e != ERR_NO_SPACE && !adoption->report.findings;
+	return !e && !adoption->report.findings;
 }
 
 /* --- making it ours --------------------------------------------------------------------------- */
@@ -139,20 +139,25 @@ static enum err renew_sums(struct adoption *adoption)
 	return ERR_OK;
 }
 
-static enum err write_copy(struct adoption *adoption, const char *part_path)
+/* Only a copy that will replace the original needs kedge's marks in its header.  It inherits them,
+ * so the original changes only in that case. */
+static enum err write_copy(struct adoption *adoption, const char *part_path, bool will_replace)
 {
-	static const char shape[] = "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=DELETE;"
-				    "PRAGMA application_id=%d; PRAGMA user_version=%d;"
-				    "PRAGMA page_size=%d; PRAGMA auto_vacuum=NONE;";
-	char *sql = sqlite3_mprintf(shape, SCHEMA_APPLICATION_ID, SCHEMA_VERSION, DB_PAGE_BYTES);
+	char *marks = sqlite3_mprintf("PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=DELETE;"
+				      "PRAGMA application_id=%d; PRAGMA user_version=%d;",
+				      SCHEMA_APPLICATION_ID, SCHEMA_VERSION);
+	char *shape = sqlite3_mprintf("%s PRAGMA query_only=OFF; PRAGMA page_size=%d;"
+				      "PRAGMA auto_vacuum=NONE;",
+				      will_replace ? marks : "", DB_PAGE_BYTES);
 	char *copy = sqlite3_mprintf("PRAGMA synchronous=OFF; VACUUM INTO %Q", part_path);
-	int code = sql && copy ? run(adoption, sql) : SQLITE_NOMEM;
+	int code = marks && shape && copy ? run(adoption, shape) : SQLITE_NOMEM;
 
 	if (code == SQLITE_OK)
 		code = pages_reserve(adoption->examined.conn.db);
 	if (code == SQLITE_OK)
 		code = run(adoption, copy);
-	sqlite3_free(sql);
+	sqlite3_free(marks);
+	sqlite3_free(shape);
 	sqlite3_free(copy);
 	return code == SQLITE_OK ? ERR_OK : failed(adoption, code, "copying the database");
 }
@@ -166,7 +171,7 @@ static enum err write_anew(struct adoption *adoption)
 		return fault(ERR_NOMEM, "a path");
 	e = part_create(part_path);
 	if (!e)
-		e = write_copy(adoption, part_path);
+		e = write_copy(adoption, part_path, true);
 	if (!e) {
 		conn_close(&adoption->examined.conn);
 		e = part_finish(part_path, adoption->db_path);
@@ -249,25 +254,50 @@ enum err adopt(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 	return e;
 }
 
-enum adoption_need adopt_would(const char *db_path)
+static enum adoption_need find_need(struct adoption *adoption)
 {
-	struct adoption *adoption = adoption_new(db_path);
 	char wal_path[PATH_MAX];
 	struct stat wal;
 	enum adoption_need need = ADOPT_NOTHING;
 	bool had_wal;
 
-	if (!adoption)
-		return need;
-	snprintf(wal_path, sizeof(wal_path), "%s-wal", db_path);
+	snprintf(wal_path, sizeof(wal_path), "%s-wal", adoption->db_path);
 	had_wal = !access(wal_path, F_OK);
-	if (!check_open(&adoption->examined, db_path, false) && has_foreign_pages(adoption) &&
-	    is_kedges(&adoption->examined.conn, &adoption->shape) && is_proven(adoption))
+	if (!check_open(&adoption->examined, adoption->db_path, false) &&
+	    has_foreign_pages(adoption) && is_kedges(&adoption->examined.conn, &adoption->shape) &&
+	    is_proven(adoption))
 		need = has_our_shape(&adoption->shape) ? ADOPT_CHECKSUMS : ADOPT_LAYOUT;
 	/* SQLite then removes the empty WAL and the index that this connection has created. */
 	if (adoption->examined.conn.db && !had_wal && !stat(wal_path, &wal) && !wal.st_size)
 		sqlite3_db_config(adoption->examined.conn.db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0,
 				  NULL);
-	adoption_free(adoption);
 	return need;
+}
+
+enum adoption_need adopt_would(const char *db_path)
+{
+	struct adoption *adoption = adoption_new(db_path);
+	enum adoption_need need = ADOPT_NOTHING;
+
+	if (adoption) {
+		need = find_need(adoption);
+		adoption_free(adoption);
+	}
+	return need;
+}
+
+enum err adopt_into_copy(const char *db_path, enum adoption_need *ret_need, const char *copy_path,
+			 char problem[STORE_PROBLEM_BYTES])
+{
+	struct adoption *adoption = adoption_new(db_path);
+	enum err e = ERR_OK;
+
+	*ret_need = adoption ? find_need(adoption) : ADOPT_NOTHING;
+	if (*ret_need == ADOPT_LAYOUT && !(e = part_create(copy_path)))
+		e = write_copy(adoption, copy_path, false);
+	if (e)
+		problem_say(problem, e, "%s", adoption->problem);
+	if (adoption)
+		adoption_free(adoption);
+	return e;
 }

@@ -32,5 +32,9 @@ enum adoption_need {
 /* What adopt() would do.  Unless that is nothing, a reader may use the pages whose checksums are
  * wrong.  Changes nothing. */
 enum adoption_need adopt_would(const char *db_path);
+/* Like adopt_would(), but for ADOPT_LAYOUT it also writes a copy with kedge's page layout, whose
+ * header may lack kedge's marks.  The caller removes the copy, also after an error. */
+enum err adopt_into_copy(const char *db_path, enum adoption_need *ret_need, const char *copy_path,
+			 char problem[STORE_PROBLEM_BYTES]);
 
 #endif

@@ -303,7 +303,7 @@ static void test_a_refusal_leaves_a_missing_database_missing(void **state)
 	assert_int_equal(access(site->db, F_OK), 0);
 }
 
-static void assert_dry_run_after(struct site *site, const char *sql, enum err expected)
+static void assert_dry_run_after(struct site *site, const char *sql)
 {
 	struct stat before, after;
 	sqlite3 *db;
@@ -316,7 +316,7 @@ static void assert_dry_run_after(struct site *site, const char *sql, enum err ex
 	assert_int_equal(stat(site->db, &before), 0);
 	site->options.is_automatic = false;
 	site->options.is_dry_run = true;
-	assert_int_equal(site_rebuild(site), expected);
+	assert_int_equal(site_rebuild(site), ERR_OK);
 	assert_int_equal(site->outcome.losses, 0);
 	assert_int_equal(stat(site->db, &after), 0);
 	assert_memory_equal(&before.st_mtim, &after.st_mtim, sizeof(after.st_mtim));
@@ -327,12 +327,12 @@ static void assert_dry_run_after(struct site *site, const char *sql, enum err ex
 
 static void test_a_dry_run_reads_the_pages_of_another_program_as_they_are(void **state)
 {
-	assert_dry_run_after(*state, "VACUUM; ANALYZE", ERR_OK);
+	assert_dry_run_after(*state, "VACUUM; ANALYZE");
 }
 
 static void test_a_dry_run_does_not_convert_another_page_layout(void **state)
 {
-	assert_dry_run_after(*state, "PRAGMA auto_vacuum=FULL; VACUUM", ERR_STORAGE);
+	assert_dry_run_after(*state, "PRAGMA auto_vacuum=FULL; VACUUM");
 }
 
 static void test_a_refusal_does_not_checkpoint_the_wal(void **state)
