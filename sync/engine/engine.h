@@ -129,6 +129,8 @@ enum err engine_open(const struct engine_config *config, struct store *store,
 /* Submits what makes the identity durable. */
 enum err engine_start(struct engine *engine);
 bool engine_is_ready(const struct engine *engine);
+/* Whether the store has enough space to keep compacted rows for an absent peer. */
+bool engine_may_hold_log(struct store *store);
 /* A fault, or a disk without room for a new incarnation: nothing goes on.  The host ends the
  * process; the next start goes on from what the disk has. */
 bool engine_is_dead(const struct engine *engine);

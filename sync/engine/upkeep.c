@@ -84,12 +84,12 @@ static int64_t needed_by(const struct peer_record *record)
 
 /* Whoever is away must not cost the site its own room: the alarm of a full database stops every
  * client's write, and a comparison of states costs little. */
-static bool has_room(const struct engine *engine)
+bool engine_may_hold_log(struct store *store)
 {
 	struct store_stats stats;
 
-	store_stats(engine->store, &stats);
-	return store_has_room(engine->store) &&
+	store_stats(store, &stats);
+	return store_has_room(store) &&
 	       (stats.quota_bytes <= 0 || stats.in_use_bytes < stats.quota_bytes / LOG_HOLD_SHARE);
 }
 
@@ -97,7 +97,7 @@ static void hold(struct engine *engine)
 {
 	int64_t head = store_settled(engine->store);
 	int64_t lowest = INT64_MAX;
-	size_t count = has_room(engine) ? engine->record_count : 0;
+	size_t count = engine_may_hold_log(engine->store) ? engine->record_count : 0;
 
 	for (size_t i = 0; i < count; i++) {
 		int64_t needed = needed_by(&engine->records[i]);

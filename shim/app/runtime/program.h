@@ -112,6 +112,7 @@ struct program {
 	char problem[PROBLEM_BYTES];
 	const char *damaged_sync_file;	 /* NULL: sync is not stopped (sync_stop.h) */
 	char sync_damage[PROBLEM_BYTES]; /* its description, as of the start */
+	struct log_hold *unsent_rows;	 /* exists while sync is stopped */
 };
 
 /* People's questions are answered where sync runs, for most are about it. */

@@ -4,18 +4,36 @@
 #include "shim/app/runtime/program.h"
 #include "shim/app/runtime/stop_signals.h"
 #include "shim/base/log.h"
+#include "sync/engine/engine.h"
 #include "sync/enrol/identity_damage.h"
 #include "sync/host/pair_role.h"
+#include "sync/limits.h"
 
 const char *sync_stop_cause(const struct config *config, char problem[PROBLEM_BYTES])
 {
 	return config->sync_etcd[0] ? NULL : identity_damage_find(config->data_dir, problem);
 }
 
+/* Keeps the log as an engine does for an absent peer, and within the same limits.  If the database
+ * is damaged too, only these rows prove the deletions that no peer has received. */
+static void hold_log(const struct program *program)
+{
+	int64_t swept = store_swept(program->store);
+	bool holds = store_settled(program->store) - swept <= LOG_HOLD_REVISIONS_MAX &&
+		     engine_may_hold_log(program->store);
+
+	store_hold_move(program->unsent_rows, holds ? swept : INT64_MAX);
+}
+
 /* A member without sync would keep its watermarks in an unfenced promotion, and later send its
  * writes with dots that the other member has used too. */
 enum err sync_stop_begin(struct program *program)
 {
+	enum err e = store_hold_open(program->store, &program->unsent_rows);
+
+	if (e)
+		return e;
+	hold_log(program);
 	log_error("sync is stopped because a file is damaged",
 		  LOG_STRING("error", program->sync_damage));
 	return program->pair ? pair_duty_forget_watermarks(program->config.data_dir) : ERR_OK;
@@ -30,6 +48,7 @@ void sync_stop_check(void *context)
 
 	if (!program->damaged_sync_file)
 		return;
+	hold_log(program);
 	name = sync_stop_cause(&program->config, problem);
 	if (name && !strcmp(name, program->damaged_sync_file))
 		return;

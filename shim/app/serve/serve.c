@@ -127,6 +127,7 @@ static void stop_all(struct program *program)
 	divergence_merge_free(program->merge);
 	hub_promotion_free(program->promotion);
 	hub_witness_free(program->witness);
+	store_hold_close(program->unsent_rows);
 	self_repair_remember(program);
 	store_close(program->store);
 	verifier_free(program->verifier);

@@ -245,6 +245,30 @@ def writes_arrive_later(site, where, name, how="corrupt", compacts=""):
     becomes_healthy(hub, shop)
 
 
+def deletions_survive_a_repair(site):
+    """Keys are deleted and compacted while sync is stopped. The hub still has them when the site recovers from it."""
+    hub, shop = hub_and_site(site)
+    expected = {f"key-{number}": f"value-{number}-" + "x" * 300 for number in range(60)}
+    for key, value in expected.items():
+        shop.put(PREFIX + key, value)
+    soon("the hub has the keys", lambda: values(hub, TWIN + PREFIX) == expected)
+    put_back = stop_sync(shop, "site.pem")
+    for number in range(40, 50):
+        delete(shop, f"{PREFIX}key-{number}")
+        del expected[f"key-{number}"]
+    shop.put("later")
+    shop.call("kv/compaction", revision=shop.revision(), physical=True)
+    shop.stop()
+    with open(shop.directory / "kedge.db", "r+b") as file:
+        file.seek(file.read().rindex(b"value-20-") // 4096 * 4096)
+        file.write(bytes(4096))
+    put_back()
+    shop.start()
+    eventually("the lost keys return, and the deleted ones do not",
+               lambda: values(shop, PREFIX) == values(hub, TWIN + PREFIX) == expected)
+    require("the site has lost rows", "rows are destroyed" in (shop.directory / "kedge.loss").read_text())
+
+
 def copy_reuses_no_dot(site):
     """The original site has sent writes with the revisions that its old copy then uses without sync."""
     hub, shop = hub_and_site(site)
@@ -362,7 +386,7 @@ SHORT = [*(f"each_file:{kind}" for kind in KINDS), "manual_lists_each_file", "un
          "writes_arrive_later:site:site.pem", "writes_arrive_later:hub:ca.pem:missing:compacts", "copy_reuses_no_dot",
          "replacement_still_waits", "site_joins_again", "member_gets_the_peers_copy:leader:site.pem",
          "member_gets_the_peers_copy:leader:sites.txt:missing", "lone_member_serves", "outdated_list_is_reported",
-         "newer_files_stay"]
+         "newer_files_stay", "deletions_survive_a_repair"]
 LONG = [*(f"each_file:{kind}:{how}" for kind in (*KINDS, "etcd") for how in DAMAGE),
         "writes_arrive_later:site:site.pem:missing:compacts", "writes_arrive_later:hub:sites.txt",
         "lone_member_serves:old",
