@@ -4,6 +4,7 @@
 #include "shim/base/pulse.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/vfs/pages_file.h"
+#include "shim/store/vfs/private_index.h"
 #include "shim/store/vfs/seal.h"
 #include "shim/store/vfs/wal_format.h"
 #include "shim/store/vfs/wal_verify.h"
@@ -341,6 +342,7 @@ static int pages_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, in
 	if (flags & SQLITE_OPEN_WAL) {
 		struct wal_gather *wal = (struct wal_gather *)(void *)file;
 
+		system_vfs = private_index_wal_vfs(sqlite3_filename_database(name), system_vfs);
 		code = wal_gather_open(system_vfs, name, wal, flags, ret_flags);
 		if (code == SQLITE_OK)
 			wal_gather_link(wal, &file_of(sqlite3_database_file_object(name))->wal);

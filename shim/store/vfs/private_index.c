@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/vfs/private_index.h"
 
+#include "shim/store/vfs/memory_vfs.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -24,6 +26,7 @@ static struct {
 	char db_path[PATH_MAX], path[PATH_MAX + 8];
 	bool is_on_heap; /* the index was private from the start */
 	atomic_bool is_on;
+	atomic_bool lacks_file; /* not even an empty -shm file could be created */
 	struct sigaction previous;
 	int fd; /* 0: not open.  It stays open, because a close would release SQLite's locks. */
 	int connections; /* guarded by `lock`, which is also needed to add a region */
@@ -117,7 +120,7 @@ void private_index_end(void)
 	if (own.path[0])
 		sigaction(SIGBUS, &own.previous, NULL);
 	own.db_path[0] = own.path[0] = 0;
-	own.is_on = false;
+	own.is_on = own.is_on_heap = own.lacks_file = false;
 }
 
 bool private_index_is_on(void)
@@ -156,17 +159,42 @@ void private_index_detach(void)
 	pthread_mutex_unlock(&lock);
 }
 
-/* SQLite opens the file in any case, because the locks are on it. */
+/* An empty WAL stands in for one that cannot be created.  Nothing is ever written to it. */
+sqlite3_vfs *private_index_wal_vfs(const char *db_path, sqlite3_vfs *system)
+{
+	static struct memory_vfs empty;
+	char path[PATH_MAX + 8];
+
+	snprintf(path, sizeof(path), "%s-wal", db_path);
+	if (!own.is_on_heap || strcmp(db_path, own.db_path) != 0 || !access(path, F_OK) ||
+	    errno != ENOENT)
+		return system;
+	if (!empty.base.xOpen) /* The first connection is opened before any other thread runs. */
+		memory_vfs_init(&empty);
+	return &empty.base;
+}
+
+bool private_index_has_locks(void)
+{
+	return !own.lacks_file;
+}
+
+/* SQLite opens the file if it can, because the locks are on it.  The connections of this process
+ * only read, so they need no locks among themselves. */
 int private_index_map(sqlite3_file *file, int region, int size, int extend,
 		      void volatile **ret_memory)
 {
-	int code;
+	int code = SQLITE_OK;
 
 	if (size != REGION_BYTES || region >= REGIONS_MAX)
 		return SQLITE_IOERR_SHMMAP;
-	code = file->pMethods->xShmMap(file, region, size, extend && !own.is_on_heap, ret_memory);
-	if (code != SQLITE_OK)
+	if (!own.lacks_file)
+		code = file->pMethods->xShmMap(file, region, size, extend && !own.is_on_heap,
+					       ret_memory);
+	if (code != SQLITE_OK && (!own.is_on_heap || own.regions[0]))
 		return code;
+	if (code != SQLITE_OK)
+		own.lacks_file = true;
 	pthread_mutex_lock(&lock);
 	if (!own.regions[region])
 		own.regions[region] =
@@ -180,5 +208,7 @@ int private_index_hold(void)
 {
 	struct flock shared = {.l_type = F_RDLCK, .l_start = READ_DATABASE_LOCK_OFFSET, .l_len = 1};
 
+	if (own.lacks_file)
+		return SQLITE_OK;
 	return fcntl(file_descriptor(), F_OFD_SETLK, &shared) ? SQLITE_BUSY : SQLITE_OK;
 }

@@ -26,7 +26,12 @@ void private_index_begin(const char *data_dir, const char *name, bool is_private
 void private_index_end(void);
 bool private_index_is_on(void);
 
-/* --- for wal_lock.c --------------------------------------------------------------------------- */
+/* --- for the VFS ------------------------------------------------------------------------------ */
+
+/* The VFS through which to open the WAL of this database. */
+sqlite3_vfs *private_index_wal_vfs(const char *db_path, sqlite3_vfs *system);
+/* False if the -shm file, which holds SQLite's locks, could not be created. */
+bool private_index_has_locks(void);
 
 /* Each connection calls attach before it maps the index.  If that returns true, the connection uses
  * private_index_map() instead of xShmMap, and calls detach before it unmaps the index. */

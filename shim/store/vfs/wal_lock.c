@@ -131,12 +131,14 @@ int wal_lock_change(struct wal_lock *own, sqlite3_file *file, int offset, int co
 {
 	int code;
 
+	if (offset == LOCK_FOLD && flags == TAKE_ALONE && count == 1 && wal_lock_is_private(own))
+		return SQLITE_BUSY; /* This is a checkpoint.  A recovery takes two locks. */
+	if (wal_lock_is_private(own) && !private_index_has_locks())
+		return SQLITE_OK;
 	if (offset != LOCK_FOLD)
 		return own->is_folding && flags == TAKE_ALONE
 			       ? take_while_folding(own, file, offset, count)
 			       : file->pMethods->xShmLock(file, offset, count, flags);
-	if (flags == TAKE_ALONE && count == 1 && wal_lock_is_private(own)) /* not a recovery */
-		return SQLITE_BUSY;
 	code = change_fold(own, file, count, flags);
 	own->is_folding = code == SQLITE_OK && flags == TAKE_ALONE;
 	if (own->is_folding)
