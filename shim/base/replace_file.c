@@ -6,8 +6,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 /* Closes the file, and keeps the errno of an earlier failure. */
@@ -36,6 +38,8 @@ static bool replace_through(const char *temporary, const struct file_replacement
 	fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file->mode);
 	if (fd < 0)
 		return false;
+	if (file->is_written_in_place) /* Only an empty file accepts the flag. */
+		(void)ioctl(fd, FS_IOC_SETFLAGS, &(int){FS_NOCOW_FL});
 	ok = (!file->owner || file_set_owner(fd, file->owner)) && stream_write(fd, contents) &&
 	     (file->skips_sync || !fsync(fd));
 	if (close_after(fd, ok) && !rename(temporary, file->path))

@@ -16,6 +16,7 @@ struct file_replacement {
 	mode_t mode;
 	const struct stat *owner; /* passed to file_set_owner(); NULL: the caller owns the file */
 	bool skips_sync;	  /* a power loss may then leave an empty or partial file */
+	bool is_written_in_place; /* on btrfs, later writes to the file need no new blocks */
 };
 
 /* A temporary file that an earlier crash left is removed first.  The rename is durable only after

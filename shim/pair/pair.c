@@ -236,6 +236,8 @@ enum err pair_link(struct ha_pair *pair, struct store *store, char problem[PAIR_
 		e = replication_open(pair->core.stream, store, pair->core.transport,
 				     pair->core.loop);
 	if (!e && !pair->core.is_suspended)
+		e = pair_state_fix_blocks(&pair->core.state, pair->core.data_dir, problem);
+	if (!e && !pair->core.is_suspended)
 		e = ancestry_check_database(&pair->core, problem);
 	if (e)
 		return e;

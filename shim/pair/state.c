@@ -262,6 +262,15 @@ enum err pair_state_write(struct pair_state *state, char problem[PAIR_PROBLEM_BY
 	return e;
 }
 
+enum err pair_state_fix_blocks(struct pair_state *state, const char *data_dir,
+			       char problem[PAIR_PROBLEM_BYTES])
+{
+	char path[4096];
+
+	path_of(data_dir, "/state", path);
+	return slot_file_fix_blocks(&state->slots, path, problem);
+}
+
 /* If root creates the directory, it gets the owner of the data directory, so that a server that
  * does not run as root can use it. */
 static bool make_directory(const char *data_dir, const char *path)

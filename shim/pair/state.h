@@ -86,6 +86,9 @@ enum err pair_state_write(struct pair_state *state, char problem[PAIR_PROBLEM_BY
 /* Records that the member has run, so that a later loss of its state is noticed.  pair_state_open()
  * then returns DAMAGED instead of KEY_NOT_FOUND. */
 void pair_state_mark(const char *data_dir);
+/* See slot_file_fix_blocks().  The caller holds the lock of the data directory. */
+enum err pair_state_fix_blocks(struct pair_state *state, const char *data_dir,
+			       char problem[PAIR_PROBLEM_BYTES]);
 void pair_state_close(struct pair_state *state);
 enum err pair_state_remove(const char *data_dir, char problem[PAIR_PROBLEM_BYTES]);
 

@@ -8,9 +8,13 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -189,6 +193,35 @@ enum err slot_file_write(struct slot_file *slots, struct bytes contents,
 		return ERR_STORAGE;
 	}
 	slots->number = number;
+	return ERR_OK;
+}
+
+static bool is_copied_on_write(int fd)
+{
+	struct statfs disk;
+	int flags = 0;
+
+	return !fstatfs(fd, &disk) && (uint32_t)disk.f_type == BTRFS_SUPER_MAGIC &&
+	       !ioctl(fd, FS_IOC_GETFLAGS, &flags) && !(flags & FS_NOCOW_FL);
+}
+
+enum err slot_file_fix_blocks(struct slot_file *slots, const char *path,
+			      char problem[SLOT_FILE_PROBLEM_BYTES])
+{
+	uint8_t both[2 * SLOT_BYTES];
+	char storage[PATH_MAX];
+	struct stat owner;
+	const struct file_replacement copy = {path, ".kedge.part", 0600, &owner,
+					      .is_written_in_place = true};
+
+	if (!is_copied_on_write(slots->fd) || fstat(slots->fd, &owner) ||
+	    pread(slots->fd, both, sizeof(both), 0) != sizeof(both) ||
+	    !replace_file(&copy, bytes_of(both, sizeof(both))))
+		return ERR_OK;
+	close(slots->fd);
+	slots->fd = open(path, O_RDWR | O_CLOEXEC);
+	if (slots->fd < 0 || !directory_sync(user_path_directory(path, storage)))
+		return failed(problem, "replace", path);
 	return ERR_OK;
 }
 

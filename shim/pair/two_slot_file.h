@@ -36,6 +36,10 @@ bool slot_file_read(const char *path, struct buffer *contents);
 /* The contents are durable when the function returns. */
 enum err slot_file_write(struct slot_file *slots, struct bytes contents,
 			 char problem[SLOT_FILE_PROBLEM_BYTES]);
+/* On btrfs, replaces the file once by a copy whose updates need no free space either.  If that is
+ * impossible now, the old file stays in use.  No other process may be writing the file. */
+enum err slot_file_fix_blocks(struct slot_file *slots, const char *path,
+			      char problem[SLOT_FILE_PROBLEM_BYTES]);
 /* Whether the file could be written, or created if it is missing.  Nothing is written. */
 bool slot_file_can_write(const char *path, char problem[SLOT_FILE_PROBLEM_BYTES]);
 void slot_file_close(struct slot_file *slots);

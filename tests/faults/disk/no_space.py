@@ -10,6 +10,7 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import time
 
 sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / "lib")]
 from checks import Skipped, eventually, require  # noqa: E402
@@ -18,7 +19,8 @@ from machines import (EVENT, PREFIX, TWIN, Ledger, Member, alerts, becomes_healt
 
 USER = 65534
 MIB = 1 << 20
-MKFS = {"ext4": ["mkfs.ext4", "-q", "-m5", "-b4096"], "btrfs": ["mkfs.btrfs", "-q"]}
+MKFS = {"ext4": ["mkfs.ext4", "-q", "-m5", "-b4096"], "btrfs": ["mkfs.btrfs", "-q"],
+        "mixed": ["mkfs.btrfs", "-q", "--mixed"]}
 
 
 def succeeds(*command):
@@ -30,6 +32,7 @@ class Disk:
         self.site, self.path, image = site, site.directory / "disk", site.directory / "image"
         if not os.environ.get("IN_MOUNT_NAMESPACE"):
             raise Skipped("this user cannot mount a file system")
+        self.kind = kind
         self.path.mkdir()
         if kind == "tmpfs":
             mounted = succeeds("mount", "-t", "tmpfs", "-o", f"size={size_mib}m", "none", self.path)
@@ -69,11 +72,15 @@ class Disk:
                         while file.write(bytes(size)):
                             pass
             succeeds("sync", "--file-system", self.path)
+        with contextlib.suppress(OSError):
+            for number in range(100000 if self.kind == "mixed" else 0):  # These files use up the metadata.
+                (self.path / f"filler-{time.monotonic_ns()}-{number}").write_bytes(bytes(1000))
         if leaving:
             os.truncate(self.path / "filler", (self.path / "filler").stat().st_size - leaving)
 
     def free(self):
-        (self.path / "filler").unlink()
+        for path in sorted(self.path.glob("filler*")):
+            path.unlink()
         succeeds("sync", "--file-system", self.path)
 
 
@@ -131,19 +138,21 @@ def check_without_space(site):
 
 def no_inodes(site):
     """SQLite cannot create the WAL, and does not say why."""
-    server = single(site)
+    server, ledger = single(site), Ledger()
     with Disk(site, "tmpfs") as disk:
         disk.take(server)
+        ledger.write(server, 2)
         server.stop()
         subprocess.run(["mount", "-o", "remount,nr_inodes=64", disk.path], check=True)
         with contextlib.suppress(OSError):
             for number in range(64):
-                (disk.path / str(number)).touch()
-        url = "http://127.0.0.1:0"
-        for command in ["check"], ["serve", "--listen-client-urls", url, "--advertise-client-urls", url]:
-            done = server.command(*command)
-            require(f"{command[0]} names the disk: {done.stderr}",
-                    done.returncode == 1 and "the disk is full" in done.stderr)
+                (disk.path / f"filler-{number}").touch()
+        done = server.command("check")
+        require(f"the check names the disk: {done.stderr}", done.returncode == 1 and "the disk is full" in done.stderr)
+        server.start()
+        ledger.check(server)
+        require("writes are refused", is_refused(server))
+        recovers(disk, server, ledger)
 
 
 def little_space(site):
@@ -270,9 +279,9 @@ def pair_member(site, kind, how):
         site.reports_nothing()
 
 
-def lone_leader(site):
+def lone_leader(site, kind):
     (a, b), ledger = site.create(), Ledger()
-    with Disk(site, "ext4") as disk:
+    with Disk(site, kind) as disk:
         disk.take(b)
         site.lead(b)
         a.stop()
@@ -313,7 +322,8 @@ def repair_frees_the_reserve(site):
 
 SCENARIOS = """alone:tmpfs:stop alone:ext4:stop alone:ext4:kill alone:btrfs:stop alone:btrfs:kill deferred_writes
 little_space other_readers running_on_btrfs with_sync:site:ext4:stop with_sync:site:btrfs:kill
-with_sync:hub:ext4:kill with_sync:hub:btrfs:stop pair_member:ext4:stop pair_member:ext4:kill lone_leader
+with_sync:hub:ext4:kill with_sync:hub:btrfs:stop pair_member:ext4:stop pair_member:ext4:kill pair_member:btrfs:kill
+lone_leader:ext4 lone_leader:btrfs alone:mixed:stop alone:mixed:kill with_sync:site:mixed:stop
 repair_frees_the_reserve check_without_space no_inodes""".split()
 
 if __name__ == "__main__":
