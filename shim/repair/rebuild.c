@@ -309,6 +309,8 @@ static enum err open_remains(struct rebuild *rebuild)
 				 need == ADOPT_CHECKSUMS, &rebuild->plan.own);
 	if (need == ADOPT_LAYOUT)
 		unlink(copy_path);
+	if (!e && !need)
+		remains_check_structure(rebuild->plan.own, rebuild->db_path);
 	return e || need == ADOPT_LAYOUT ? e : check_format(rebuild);
 }
 

@@ -2,6 +2,7 @@
 #include "shim/repair/remains.h"
 
 #include "shim/repair/rebuild.h"
+#include "shim/store/db/wal.h"
 #include "shim/store/load.h"
 
 #include <stdlib.h>
@@ -263,6 +264,21 @@ static enum err drop_swept_strays(struct remains *remains)
 	return ERR_OK;
 }
 
+/* SQLite may open the database only if its WAL is intact.  A file that was cut off contradicts
+ * itself too, but its gaps are known. */
+void remains_check_structure(struct remains *remains, const char *db_path)
+{
+	char problem[PROBLEM_BYTES];
+
+	if (has_sum(remains) || remains->contiguous_after < 1 || remains->losses ||
+	    remains->small->damaged_pages || remains->small->is_cut_off ||
+	    wal_check(db_path, problem) || !check_finds_stale_page(db_path))
+		return;
+	catalog_add_gap(remains->log, 1, last_row_of(remains->contiguous_after));
+	catalog_sort(remains->log);
+	remains->has_dropped_write = true;
+}
+
 enum err remains_find_gaps(struct remains *remains, bool is_head_exact)
 {
 	int64_t floor = last_row_of(remains->contiguous_after);
@@ -280,6 +296,9 @@ enum err remains_find_gaps(struct remains *remains, bool is_head_exact)
 	if (catalog_has_gap(log, INT64_MAX, INT64_MAX) ||
 	    !load_is_whole(newest, remains->head, remains->contiguous_after))
 		catalog_add_gap(&found, MAX(newest, floor) + 1, end);
+	/* Only a dropped write removes rows from intact pages.  It may have hit older rows too. */
+	if (found.gap_count && !remains->is_damaged && !has_sum(remains))
+		catalog_add_gap(&found, 1, floor);
 	catalog_take_gaps(log, &found);
 	if (!e)
 		e = remains_check_sum(remains, remains->contiguous_after);

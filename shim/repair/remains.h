@@ -32,6 +32,8 @@ struct remains {
 enum err remains_open(const char *db_path, bool is_foreign, struct remains **ret_remains);
 void remains_close(struct remains *remains);
 
+/* Without a sum, the compacted history becomes a gap if intact pages contradict each other. */
+void remains_check_structure(struct remains *remains, const char *db_path);
 /* Turns rows with a damaged header into gaps.  Where revisions must be contiguous, the row numbers
  * then decide what is missing.  With is_head_exact, nothing is missing after the head.  If the rows
  * contradict the stored sum, the whole compacted history is a gap. */

@@ -328,7 +328,7 @@ static void scan_all(struct tree_scan *scan)
 	if (has_first) {
 		uint32_t stated_count = btree_link(first.data + PAGE_COUNT_OFFSET);
 
-		scan->has_link_past_end = stated_count > salvage->page_count;
+		scan->has_link_past_end = salvage->is_cut_off = stated_count > salvage->page_count;
 		read_roots(scan, &first);
 		scan->is_freelist_whole =
 			walk_freelist(salvage, btree_link(first.data + FIRST_TRUNK_OFFSET));

@@ -31,6 +31,7 @@ struct salvage {
 	int64_t damaged_pages, corrected_pages; /* of those in use */
 	int64_t used_pages;
 	bool is_inconsistent; /* pages that look intact contradict each other */
+	bool is_cut_off;      /* the file has fewer pages than its header states */
 	bool has_only_strays; /* stray rows (catalog.h) are the only reason for the log's gap */
 
 	uint32_t page_count;

@@ -2,6 +2,7 @@
 #include "shim/store/load.h"
 
 #include "shim/store/cache_sizes.h"
+#include "shim/store/db/examine.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/live_sum.h"
 
@@ -110,12 +111,28 @@ static enum err load_log(struct store *store, struct conn *conn)
 	return e;
 }
 
+/* Without a sum, only the structure of the file can show a dropped write below the compaction, and
+ * the first sum would hide the damage.  Pages with a wrong checksum are left to the running server,
+ * which can serve the other keys until it repairs them. */
+static enum err check_without_sum(const struct store *store, struct conn *conn)
+{
+	int64_t compacted = 0;
+	enum err e = conn_setting_get(conn, SETTING_COMPACTED, 0, &compacted);
+
+	if (e || compacted < 1 || store->is_scratch || !check_finds_stale_page(store->db_path))
+		return e;
+	return fault(ERR_DAMAGED, "the pages of the database contradict each other. The disk may "
+				  "have dropped a write");
+}
+
 /* After a clean stop, the stored sum is that of the head, so one pass over the index is enough. */
 static enum err load_sum(struct store *store, struct conn *conn)
 {
 	struct live_sum stored = {0};
 	enum err e = live_sum_read(conn, &stored);
 
+	if (!e && !stored.revision)
+		e = check_without_sum(store, conn);
 	if (e)
 		return e;
 	if (!live_sum_fits(stored, store->index))

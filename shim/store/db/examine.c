@@ -86,6 +86,17 @@ enum err check_structure(struct examined *examined)
 	return (code & 0xff) == SQLITE_NOMEM ? ERR_NOMEM : ERR_DAMAGED;
 }
 
+bool check_finds_stale_page(const char *db_path)
+{
+	struct examined examined = {.report = &(struct check_report){0}};
+	enum err e = check_open(&examined, db_path, false);
+
+	if (!e)
+		e = check_structure(&examined);
+	conn_close(&examined.conn);
+	return e != ERR_NOMEM && examined.structure_findings && !examined.noted.count;
+}
+
 /* --- rows ------------------------------------------------------------------------------------- */
 
 static bool is_placeholder(sqlite3_stmt *stmt)

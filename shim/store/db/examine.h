@@ -34,6 +34,8 @@ void check_found(struct check_report *report, const char *format, ...)
 enum err check_open(struct examined *examined, const char *db_path, bool writable);
 /* SQLite's own look at how pages and tables hang together. */
 enum err check_structure(struct examined *examined);
+/* Whether the structure is damaged although every checksum is right, as after a dropped write. */
+bool check_finds_stale_page(const char *db_path);
 
 /* What stands beside the log: numbers, leases. */
 void check_small(struct examined *examined, struct schema_numbers *ret_numbers);

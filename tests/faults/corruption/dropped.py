@@ -8,11 +8,12 @@ deleted key may return where a hub or a peer knows of the deletion, and no opera
 import copy
 import pathlib
 import shutil
+import subprocess
 import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
-from checks import Failed, eventually, require  # noqa: E402
-from machines import PREFIX, TWIN, Member, metric, run_all  # noqa: E402
+from checks import Failed, eventually, happens, require  # noqa: E402
+from machines import KEDGE, PREFIX, TWIN, Member, encode, hub_and_site, metric, run_all, values  # noqa: E402
 from recovery import Recovery  # noqa: E402
 from stage import Plan, Stage  # noqa: E402
 
@@ -165,12 +166,53 @@ def copied(site):
     eventually("the copy is found to be damaged", lambda: "or are back after their removal" in b.log.read_text())
 
 
+def without_sum(site):
+    """Release 0.6.0 stores no sum. Its upgraded site then compares with the hub, and also brings a new write."""
+    hub, shop = hub_and_site(site)
+    expected, files = {}, []
+    old = subprocess.check_output([pathlib.Path(__file__).parents[2] / "upgrade/build.sh", "0.6.0"], text=True).strip()
+    for numbers in range(60), range(0, 60, 3):
+        shop.stop()
+        shop.program = old
+        shop.start()
+        for number in numbers:
+            expected[str(number)] = f"{len(files)}" * 300
+            eventually("the site writes", lambda: shop.call(
+                "kv/put", key=encode(f"{PREFIX}{number}"), value=encode(expected[str(number)])))
+        eventually("the hub has every object", lambda: values(hub, TWIN + PREFIX) == expected)
+        shop.stop()  # Only the next start is sure to know that the hub needs no old rows.
+        shop.start()
+        eventually("the site compacts", lambda: shop.call("kv/compaction", revision=shop.revision(), physical=True))
+        shop.stop()
+        files.append((shop.directory / "kedge.db").read_bytes())
+    hub.stop()
+    shop.program, expected["new"] = KEDGE, "new"
+    (shop.directory / "sync/witness").unlink()
+    images, tried = {machine: machine.image() for machine in (hub, shop)}, 0
+    for at in changed_blocks(*files):
+        images[shop][shop.directory / "kedge.db"] = with_block(files[1], files[0], at)
+        for machine, image in images.items():
+            restore(machine, image)
+        if not shop.command("check").returncode:
+            continue  # Nothing in the file shows this damage; see storage.md.
+        tried += 1
+        shop.start()
+        happens(lambda: shop.call("kv/put", key=encode(PREFIX + "new"), value=encode("new")), 1)
+        hub.start()
+        eventually("the site writes", lambda: shop.call("kv/put", key=encode(PREFIX + "new"), value=encode("new")))
+        eventually(f"block {at // BLOCK}: both have every object",
+                   lambda: values(shop, PREFIX) == values(hub, TWIN + PREFIX) == expected)
+        shop.kill()
+        hub.kill()
+    require("set-up: some block damages the structure", tried)
+
+
 def each_block(topologies, seeds, parts):
     return [f"drop:{topology}:{seed}:{part}:{parts}"
             for topology in topologies for seed in seeds for part in range(parts)]
 
 
-SHORT = ["copied", "drop:alone:2:3:4", *each_block(["site", "pair"], [2], 3)]
-LONG = ["copied", *each_block(SETUPS, range(1, 5), 4)]
+SHORT = ["copied", "without_sum", "drop:alone:2:3:4", *each_block(["site", "pair"], [2], 3)]
+LONG = ["copied", "without_sum", *each_block(SETUPS, range(1, 5), 4)]
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT))

@@ -269,6 +269,20 @@ static void test_a_gap_that_a_donor_closes_hides_no_other_missing_row(void **sta
 	assert_int_equal(site->outcome.losses, LOSS_ROWS);
 }
 
+static void test_without_a_sum_a_donor_also_supplies_missing_rows_below_the_compaction(void **state)
+{
+	struct site *site = *state;
+
+	fill_and_compact(site);
+	for (int key = 20; key < 23; key++)
+		site_write(site, key, 100);
+	site_copy(site);
+	rig_down(&site->rig);
+	run_sql(site, "DELETE FROM settings WHERE name LIKE 'live_%'; DELETE FROM log WHERE key IN"
+		      " (CAST('key-07' AS BLOB), CAST('key-21' AS BLOB))");
+	assert_exact(site);
+}
+
 static void test_only_an_operator_takes_rows_of_an_old_snapshot(void **state)
 {
 	struct site *site = *state;
@@ -340,7 +354,18 @@ static void repair_or_refuse(struct site *site)
 	}
 }
 
-static int drop_each_block(struct site *site)
+/* Without a sum, a block may look intact.  It may also look like ordinary corruption: a damaged
+ * value, or a page of zeros where the earlier file ended within the block. */
+static bool shows_dropped_write(struct site *site, size_t at)
+{
+	struct check_report report = {0};
+	char problem[PROBLEM_BYTES];
+
+	return store_check(site->rig.dir, &report, problem) &&
+	       report.findings > report.rows_damaged && at + DB_PAGE_BYTES != before.size;
+}
+
+static int drop_each_block(struct site *site, bool has_sum)
 {
 	int noticed = 0;
 
@@ -349,6 +374,8 @@ static int drop_each_block(struct site *site)
 		if (!memcmp(before.data + at, after.data + at, BLOCK_BYTES))
 			continue;
 		drop_block(site, at);
+		if (!has_sum && !shows_dropped_write(site, at))
+			continue;
 		if (!serves_everything(site)) {
 			assert_int_equal(check(site), ERR_DAMAGED);
 			noticed++;
@@ -362,12 +389,19 @@ static int drop_each_block(struct site *site)
 	return noticed;
 }
 
-static void test_no_dropped_block_changes_an_answer(void **state)
+static void stop_and_save(struct site *site, struct file_image *image, bool has_sum)
+{
+	rig_down(&site->rig);
+	if (!has_sum)
+		run_sql(site, "DELETE FROM settings WHERE name LIKE 'live_%'");
+	save(image, site->db);
+}
+
+static void drop_blocks_of_histories(bool has_sum)
 {
 	struct rig_random random = {rig_seed()};
 	int noticed = 0;
 
-	(void)state;
 	for (int history = 0; history < HISTORIES; history++) {
 		void *fresh = NULL;
 		struct site *site;
@@ -377,20 +411,30 @@ static void test_no_dropped_block_changes_an_answer(void **state)
 		work(site, &random, 100);
 		if (history % 2)
 			rig_compact(&site->rig, site->head, true);
-		rig_down(&site->rig);
-		save(&before, site->db);
+		stop_and_save(site, &before, has_sum);
 		site_up(site);
 		work(site, &random, 1 + (int)rig_random(&random, 60));
 		rig_compact(&site->rig, site->head - (int64_t)rig_random(&random, 10), true);
 		work(site, &random, (int)rig_random(&random, 10));
 		site_copy(site);
-		rig_down(&site->rig);
-		save(&after, site->db);
+		stop_and_save(site, &after, has_sum);
 		save(&marker, inside(site, SEEN_NAME));
-		noticed += drop_each_block(site);
+		noticed += drop_each_block(site, has_sum);
 		site_teardown(&fresh);
 	}
 	assert_true(noticed > 0);
+}
+
+static void test_no_dropped_block_changes_an_answer(void **state)
+{
+	(void)state;
+	drop_blocks_of_histories(true);
+}
+
+static void test_without_a_sum_the_structure_shows_a_dropped_block(void **state)
+{
+	(void)state;
+	drop_blocks_of_histories(false);
 }
 
 int main(void)
@@ -407,8 +451,11 @@ int main(void)
 		TEST(test_a_current_donor_supplies_a_missing_row),
 		TEST(test_the_index_of_a_running_server_names_a_missing_row),
 		TEST(test_a_gap_that_a_donor_closes_hides_no_other_missing_row),
+		TEST(test_without_a_sum_a_donor_also_supplies_missing_rows_below_the_compaction),
 		TEST(test_only_an_operator_takes_rows_of_an_old_snapshot),
 		cmocka_unit_test(test_no_dropped_block_changes_an_answer),
+		cmocka_unit_test(
+			test_without_a_sum_the_structure_shows_a_dropped_block),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
