@@ -90,11 +90,14 @@ bool check_finds_stale_page(const char *db_path)
 {
 	struct examined examined = {.report = &(struct check_report){0}};
 	enum err e = check_open(&examined, db_path, false);
+	int error = 0;
 
 	if (!e)
 		e = check_structure(&examined);
+	if (examined.structure_findings) /* An unreadable sector is reported as a finding too. */
+		sqlite3_file_control(examined.conn.db, "main", SQLITE_FCNTL_LAST_ERRNO, &error);
 	conn_close(&examined.conn);
-	return e != ERR_NOMEM && examined.structure_findings && !examined.noted.count;
+	return e != ERR_NOMEM && examined.structure_findings && !examined.noted.count && !error;
 }
 
 /* --- rows ------------------------------------------------------------------------------------- */

@@ -33,4 +33,15 @@ stop TERM
 check "the header and the root of the log" repairs kedge.db 0
 stop TERM
 check "rows that the snapshot has" repairs kedge.db 16384
+
+# A restored database has no sum of its rows, so the start checks its structure.
+check "a large value" put large "$(seq 8000 | tr -d '\n')"
+check "a second snapshot" "$kedge" snapshot save "$work/second" --data-dir "$work/data"
+stop TERM
+rm -r "$work/data"
+check "snapshot restore" "$kedge" snapshot restore "$work/second" --data-dir "$work/data"
+offset=$(grep -aob 40004001 "$work/data/kedge.db" | cut -d : -f 1)
+wrap=(env "LD_PRELOAD=$preloaded" "BAD_INODE=$(stat -c %i "$work/data/kedge.db")" "BAD_OFFSET=$((offset / 4096 * 4096))")
+check "the server starts with an unreadable value" start
+check "that is not taken for a dropped write" test "$(grep -c 'dropped a write' "$work/log")" = 0
 finish
