@@ -120,7 +120,8 @@ void private_index_end(void)
 	if (own.path[0])
 		sigaction(SIGBUS, &own.previous, NULL);
 	own.db_path[0] = own.path[0] = 0;
-	own.is_on = own.is_on_heap = own.lacks_file = false;
+	own.is_on = own.is_on_heap = false;
+	own.lacks_file = false;
 }
 
 bool private_index_is_on(void)

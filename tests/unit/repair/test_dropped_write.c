@@ -454,8 +454,7 @@ int main(void)
 		TEST(test_without_a_sum_a_donor_also_supplies_missing_rows_below_the_compaction),
 		TEST(test_only_an_operator_takes_rows_of_an_old_snapshot),
 		cmocka_unit_test(test_no_dropped_block_changes_an_answer),
-		cmocka_unit_test(
-			test_without_a_sum_the_structure_shows_a_dropped_block),
+		cmocka_unit_test(test_without_a_sum_the_structure_shows_a_dropped_block),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
