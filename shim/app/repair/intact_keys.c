@@ -137,7 +137,8 @@ static enum err add_row(struct key_history *history, const struct row *row)
 		e = read_visible(history, row);
 	else if (lacks_visible(history, row))
 		return delete_row(history->spaces->conn, row->rev);
-	if (e || (!row->meta.size && !row->version))
+	/* A client's deletion without metadata was made while sync was not running, and counts. */
+	if (e || (!row->meta.size && !row->version && row->flags & ROW_MERGED))
 		return e;
 	/* During an unfinished recovery, a write proves only what its own state shows. */
 	if (!earlier->groups || row_main(row->rev) <= earlier->revision)

@@ -260,8 +260,10 @@ def deletions_survive_a_repair(site):
     shop.call("kv/compaction", revision=shop.revision(), physical=True)
     shop.stop()
     with open(shop.directory / "kedge.db", "r+b") as file:
-        file.seek(file.read().rindex(b"value-20-") // 4096 * 4096)
-        file.write(bytes(4096))
+        content = file.read()
+        for old_value in b"value-20-", b"value-45-":  # Of the second key, only the row of its deletion remains.
+            file.seek(content.rindex(old_value) // 2048 * 2048)
+            file.write(bytes(2048))
     put_back()
     shop.start()
     eventually("the lost keys return, and the deleted ones do not",
