@@ -35,7 +35,7 @@ static bool can_allocate(const char *directory, int64_t bytes)
 {
 	int fd = open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
 	bool is_refused =
-		fd >= 0 && fallocate(fd, 0, 0, bytes) && (errno == ENOSPC || errno == EDQUOT);
+		(fd < 0 || fallocate(fd, 0, 0, bytes)) && (errno == ENOSPC || errno == EDQUOT);
 
 	if (fd >= 0)
 		close(fd);

@@ -13,7 +13,7 @@ import sys
 import time
 
 sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / "lib")]
-from checks import Skipped, eventually, require  # noqa: E402
+from checks import Skipped, eventually, happens, require  # noqa: E402
 from machines import (EVENT, PREFIX, TWIN, Ledger, Member, alerts, becomes_healthy, encode, hub_and_site,  # noqa: E402
                       run_all, single, status)
 
@@ -120,6 +120,18 @@ def alone(site, kind, how):
             ledger.check(server)
             require("the revision is the same", server.revision() == revision)
             require("writes are refused", is_refused(server))
+        recovers(disk, server, ledger)
+
+
+def no_restart_without_space(site):
+    """A btrfs without space for metadata still reports some free space."""
+    server, ledger = single(site), Ledger()
+    with Disk(site, "mixed") as disk:
+        disk.take(server)
+        ledger.write(server, 2)
+        restart_without_space(disk, server, "kill")
+        ledger.check(server)
+        require("the server keeps running", not happens(lambda: "has space again" in server.log.read_text(), 8))
         recovers(disk, server, ledger)
 
 
@@ -324,7 +336,7 @@ SCENARIOS = """alone:tmpfs:stop alone:ext4:stop alone:ext4:kill alone:btrfs:stop
 little_space other_readers running_on_btrfs with_sync:site:ext4:stop with_sync:site:btrfs:kill
 with_sync:hub:ext4:kill with_sync:hub:btrfs:stop pair_member:ext4:stop pair_member:ext4:kill pair_member:btrfs:kill
 lone_leader:ext4 lone_leader:btrfs alone:mixed:stop alone:mixed:kill with_sync:site:mixed:stop
-repair_frees_the_reserve check_without_space no_inodes""".split()
+repair_frees_the_reserve check_without_space no_inodes no_restart_without_space""".split()
 
 if __name__ == "__main__":
     if not os.environ.get("IN_MOUNT_NAMESPACE") and succeeds("unshare", "--mount", "true"):
