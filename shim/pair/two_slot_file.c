@@ -188,8 +188,8 @@ enum err slot_file_write(struct slot_file *slots, struct bytes contents,
 	slot_make(slot, number, contents);
 	if (!write_at(slots->fd, slot, SLOT_BYTES, (off_t)(number % 2) * SLOT_BYTES) ||
 	    fdatasync(slots->fd)) {
-		snprintf(problem, SLOT_FILE_PROBLEM_BYTES, "cannot write to the disk: %s",
-			 strerror(errno));
+		snprintf(problem, SLOT_FILE_PROBLEM_BYTES,
+			 "cannot write the pair's state to the disk: %s", strerror(errno));
 		return ERR_STORAGE;
 	}
 	slots->number = number;

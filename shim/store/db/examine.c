@@ -56,9 +56,14 @@ static int structure_line(void *context, int count, char **columns, char **names
 
 	(void)count;
 	(void)names;
-	if (columns[0] && strcmp(columns[0], "ok") != 0) {
-		examined->structure_findings++;
-		check_found(examined->report, "%s", columns[0]);
+	for (const char *line = columns[0]; line && *line; line += *line == '\n') {
+		int size = (int)strcspn(line, "\n");
+
+		if (strcmp(line, "ok") != 0 && strncmp(line, "*** in database", 15) != 0) {
+			examined->structure_findings++;
+			check_found(examined->report, "%.*s", size, line);
+		}
+		line += size;
 	}
 	return 0;
 }
