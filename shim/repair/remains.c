@@ -226,12 +226,14 @@ static enum err compare_sum(const struct remains *remains, bool *ret_fits)
 
 enum err remains_check_sum(struct remains *remains, int64_t through)
 {
+	bool has_gap = catalog_has_gap(remains->log, 1, last_row_of(remains->sum.revision));
 	bool fits = true;
-	enum err e =
-		remains->log->gap_count || !has_sum(remains) ? ERR_OK : compare_sum(remains, &fits);
+	enum err e = has_gap || !has_sum(remains) ? ERR_OK : compare_sum(remains, &fits);
 
-	if (!fits)
-		catalog_add_gap(remains->log, 1, last_row_of(through));
+	if (!fits) {
+		catalog_add_gap(remains->log, 1, last_row_of(MAX(through, 1)));
+		catalog_sort(remains->log);
+	}
 	remains->has_dropped_write |= !fits;
 	return e;
 }
@@ -264,6 +266,20 @@ static enum err drop_swept_strays(struct remains *remains)
 	return ERR_OK;
 }
 
+static void lose_compacted_rows(struct remains *remains)
+{
+	catalog_add_gap(remains->log, 1, last_row_of(remains->contiguous_after));
+	catalog_sort(remains->log);
+	remains->has_dropped_write = remains->is_damaged = true;
+}
+
+void remains_doubt_old_tree(struct remains *remains)
+{
+	if (load_may_be_old_tree(remains->sum.revision, catalog_newest(remains->log),
+				 remains->contiguous_after))
+		lose_compacted_rows(remains);
+}
+
 /* SQLite may open the database only if its WAL is intact.  A file that was cut off contradicts
  * itself too, but its gaps are known. */
 void remains_check_structure(struct remains *remains, const char *db_path)
@@ -274,9 +290,7 @@ void remains_check_structure(struct remains *remains, const char *db_path)
 	    remains->small->damaged_pages || remains->small->is_cut_off ||
 	    wal_check(db_path, problem) || !check_finds_stale_page(db_path))
 		return;
-	catalog_add_gap(remains->log, 1, last_row_of(remains->contiguous_after));
-	catalog_sort(remains->log);
-	remains->has_dropped_write = true;
+	lose_compacted_rows(remains);
 }
 
 enum err remains_find_gaps(struct remains *remains, bool is_head_exact)

@@ -34,11 +34,14 @@ void remains_close(struct remains *remains);
 
 /* Without a sum, the compacted history becomes a gap if intact pages contradict each other. */
 void remains_check_structure(struct remains *remains, const char *db_path);
+/* The same if load_may_be_old_tree() is true. */
+void remains_doubt_old_tree(struct remains *remains);
 /* Turns rows with a damaged header into gaps.  Where revisions must be contiguous, the row numbers
  * then decide what is missing.  With is_head_exact, nothing is missing after the head.  If the rows
  * contradict the stored sum, the whole compacted history is a gap. */
 enum err remains_find_gaps(struct remains *remains, bool is_head_exact);
-/* If a log without gaps contradicts the stored sum, all revisions up to `through` become a gap. */
+/* If the rows contradict the stored sum although no gap explains that, all revisions up to
+ * `through` become a gap. */
 enum err remains_check_sum(struct remains *remains, int64_t through);
 
 static inline int64_t last_row_of(int64_t revision)

@@ -144,7 +144,7 @@ static void report_gaps(struct row_plan *plan)
 		else
 			check_found(plan->report,
 				    "log: rows of revisions %lld to %lld may be missing", from,
-				    (long long)row_main(log->gaps[i].to));
+				    MAX((long long)row_main(log->gaps[i].to), from));
 	}
 }
 

@@ -168,6 +168,8 @@ enum err row_plan_gather(struct row_plan *plan, char problem[PROBLEM_BYTES])
 		e = add_local_snapshots(plan, problem);
 	if (!e)
 		e = remains_find_gaps(plan->own, options->known_head == plan->own->head);
+	if (!e && options->accepted & LOSS_ROWS && lacks_seen_commits(plan))
+		remains_doubt_old_tree(plan->own);
 	/* After a dropped write, all pages are valid and only the row numbers show the gap. */
 	if (!e && !has_damage && log->gap_count)
 		e = add_local_snapshots(plan, problem);

@@ -4,6 +4,7 @@
 #include "shim/store/cache_sizes.h"
 #include "shim/store/db/examine.h"
 #include "shim/store/db/schema.h"
+#include "shim/store/files/set_back.h"
 #include "shim/store/live_sum.h"
 
 #include <stdio.h>
@@ -52,6 +53,11 @@ bool load_follows(const struct row *row, int64_t before, int64_t compacted)
 bool load_is_whole(int64_t newest, int64_t head, int64_t compacted)
 {
 	return head <= 1 || head <= compacted || row_main(newest) >= head;
+}
+
+bool load_may_be_old_tree(int64_t sum_revision, int64_t newest, int64_t compacted)
+{
+	return sum_revision < compacted && row_main(newest) < compacted;
 }
 
 bool load_lease_is_sound(int64_t id, int64_t ttl_seconds)
@@ -202,6 +208,22 @@ enum err load_all(struct store *store, struct conn *conn, char problem[STORE_PRO
 		return problem_say(problem, e, "cannot load %s: %s. See the log for details",
 				   store->db_path, err_text(e));
 	return ERR_OK;
+}
+
+enum err load_check_rollback(const struct store *store, struct conn *conn,
+			     const struct schema_numbers *numbers)
+{
+	struct live_sum sum = {0};
+	enum err e;
+
+	if (!store->config.recovers_rows ||
+	    store->seen.cluster_id != numbers->identity.cluster_id ||
+	    !set_back_has_loss(&store->seen, row_main(store->newest_row), numbers))
+		return ERR_OK;
+	e = live_sum_read(conn, &sum);
+	if (e || !load_may_be_old_tree(sum.revision, store->newest_row, numbers->compacted))
+		return e;
+	return fault(ERR_DAMAGED, "the newest log rows are missing, and older ones may be too");
 }
 
 enum err load_head(struct store *store, struct conn *conn, const struct schema_numbers *numbers)

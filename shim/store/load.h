@@ -26,4 +26,12 @@ enum err load_head(struct store *store, struct conn *conn, const struct schema_n
 /* Gives the index of a stopped store to the caller.  Only store_close() may follow. */
 struct index *load_take_index(struct store *store);
 
+/* Whether the log may be an earlier state of its tree, which a dropped write of the root leaves:
+ * there is no sum, and the log ends before the compaction.  A jump of the head looks the same. */
+bool load_may_be_old_tree(int64_t sum_revision, int64_t newest, int64_t compacted);
+/* DAMAGED if a rollback may be such a tree, and the store has `recovers_rows`.  The resync after a
+ * rollback would take each missing row for a deletion. */
+enum err load_check_rollback(const struct store *store, struct conn *conn,
+			     const struct schema_numbers *numbers);
+
 #endif

@@ -136,7 +136,9 @@ static enum err open_rest(struct store *store, struct conn *conn, char *problem)
 	place_note(&store->place, store->db_path);
 	if (!store->is_scratch)
 		seen_open(&store->seen, store->data_dir);
-	e = deferred_loss_find(store, conn, &numbers);
+	e = load_check_rollback(store, conn, &numbers);
+	if (!e)
+		e = deferred_loss_find(store, conn, &numbers);
 	/* The users come first, because no start detects the loss again after set_back_mend(). */
 	if (!e && !store->config.consent.before_commit &&
 	    set_back_has_loss(&store->seen, row_main(store->newest_row), &numbers))

@@ -55,6 +55,7 @@ struct store_config {
 	bool no_fsync;		 /* --unsafe-no-fsync: for tests only */
 	int64_t commit_delay_ns; /* the first write of a group waits so long for company */
 	const char *refuses_new; /* a store that is not there is not made, and that is why */
+	bool recovers_rows;	 /* a hub can supply lost rows, so a suspected loss costs little */
 	const struct clock *clock;
 	struct store_listener listener;
 	struct store_stamp stamp; /* zeroed where sync is off */

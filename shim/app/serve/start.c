@@ -151,6 +151,7 @@ static bool open_store(struct program *program)
 		.no_fsync = program->config.unsafe_no_fsync,
 		.defers_grants = program->config.light_leases,
 		.commit_delay_ns = program->config.commit_delay_ns,
+		.recovers_rows = sync_recovery_is_single_site(program->config.data_dir),
 		.clock = &clock_system,
 		.listener = program_listener(program),
 		.consent = pair_consent(program->pair),

@@ -5,9 +5,11 @@
 drop:TOPOLOGY:SEED:PART:PARTS takes every PARTS-th block. The rules are those of run.py. In addition, no
 deleted key may return where a hub or a peer knows of the deletion, and no operator may be needed there.
 """
+import contextlib
 import copy
 import pathlib
 import shutil
+import sqlite3
 import subprocess
 import sys
 
@@ -166,14 +168,37 @@ def copied(site):
     eventually("the copy is found to be damaged", lambda: "or are back after their removal" in b.log.read_text())
 
 
+def release_without_sum():
+    return subprocess.check_output([pathlib.Path(__file__).parents[2] / "upgrade/build.sh", "0.6.0"], text=True).strip()
+
+
+def old_tree(site):
+    """A stale root leaves a valid tree without the newest rows. Without a sum, that looks like a rollback."""
+    hub, shop = hub_and_site(site)
+    shop.stop()
+    shop.program, expected = release_without_sum(), {name: "x" for name in ("kept", "lost-1", "lost-2", "lost-3")}
+    shop.start()
+    for name in expected:
+        eventually("the site writes", lambda: shop.call("kv/put", key=encode(PREFIX + name), value=encode("x")))
+        if name == "lost-2":
+            shop.call("kv/compaction", revision=shop.revision(), physical=True)
+    eventually("the hub has every object", lambda: values(hub, TWIN + PREFIX) == expected)
+    shop.stop()
+    with contextlib.closing(sqlite3.connect(shop.directory / "kedge.db")) as database, database:
+        database.execute("DELETE FROM log WHERE rev > (SELECT rev FROM log WHERE key = ?)",
+                         [(PREFIX + "kept").encode()])
+    shop.program = KEDGE
+    shop.start()
+    eventually("both have every object", lambda: values(shop, PREFIX) == values(hub, TWIN + PREFIX) == expected)
+
+
 def without_sum(site):
     """Release 0.6.0 stores no sum. Its upgraded site then compares with the hub, and also brings a new write."""
     hub, shop = hub_and_site(site)
     expected, files = {}, []
-    old = subprocess.check_output([pathlib.Path(__file__).parents[2] / "upgrade/build.sh", "0.6.0"], text=True).strip()
     for numbers in range(60), range(0, 60, 3):
         shop.stop()
-        shop.program = old
+        shop.program = release_without_sum()
         shop.start()
         for number in numbers:
             expected[str(number)] = f"{len(files)}" * 300
@@ -212,7 +237,7 @@ def each_block(topologies, seeds, parts):
             for topology in topologies for seed in seeds for part in range(parts)]
 
 
-SHORT = ["copied", "without_sum", "drop:alone:2:3:4", *each_block(["site", "pair"], [2], 3)]
-LONG = ["copied", "without_sum", *each_block(SETUPS, range(1, 5), 4)]
+SHORT = ["copied", "old_tree", "without_sum", "drop:alone:2:3:4", *each_block(["site", "pair"], [2], 3)]
+LONG = ["copied", "old_tree", "without_sum", *each_block(SETUPS, range(1, 5), 4)]
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT))

@@ -96,6 +96,23 @@ static void test_a_missing_row_below_the_compaction_is_a_loss(void **state)
 	site_verify(site);
 }
 
+static void test_a_lost_end_of_the_log_hides_no_older_loss(void **state)
+{
+	struct site *site = *state;
+
+	fill_and_compact(site);
+	rig_down(&site->rig);
+	run_sql(site, "CREATE TABLE old AS SELECT * FROM settings WHERE name LIKE 'live_%'");
+	site_up(site);
+	site_write(site, 20, 100);
+	rig_down(&site->rig);
+	run_sql(site,
+		"REPLACE INTO settings SELECT * FROM old; DROP TABLE old; DELETE FROM log WHERE"
+		" key = CAST('key-07' AS BLOB) OR rev = (SELECT max(rev) FROM log)");
+	assert_rows_lost(site);
+	assert_int_equal(site->outcome.lost_from, 1);
+}
+
 static void test_a_deleted_key_that_is_back_is_a_loss(void **state)
 {
 	struct site *site = *state;
@@ -441,6 +458,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_a_missing_row_below_the_compaction_is_a_loss),
+		TEST(test_a_lost_end_of_the_log_hides_no_older_loss),
 		TEST(test_a_deleted_key_that_is_back_is_a_loss),
 		TEST(test_a_replaced_version_that_is_back_is_harmless),
 		TEST(test_a_missing_invisible_row_is_a_loss),
