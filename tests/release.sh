@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # release.sh : everything that must pass before a release, one suite at a time, and a table of the results.
 # A skipped test counts as failed. TEST_PARTS="NAME..." runs only these suites; the table lists the others as not run.
-# An interrupted run continues where it stopped (lib/suites.sh).
+# An interrupted run continues where it stopped (runner/gate.sh).
 set -u
 cd "$(dirname "$0")/.." || exit 1
-. tests/lib/suites.sh
+. tests/runner/gate.sh
 
 suite ci .ci/run
 suite bench env QUICK=1 AGAINST=etcd make bench

@@ -12,11 +12,11 @@ ok "make test leaves the slow parts out" omits '^manual$' env ALL= LIST_PARTS=1 
 ok "ALL=1 includes them" ends_with 0 manual env ALL=1 LIST_PARTS=1 tests/run.sh
 ok "a release includes the long parts" ends_with 0 long_year env RESULTS="$work" LIST_PARTS=1 tests/release.sh
 
-install -D -t "$work/tests/lib" tests/lib/{parts,suites}.sh
+cp --parents tests/lib/parts.sh tests/runner/gate.sh "$work"
 cd "$work" || exit 1
 echo build >.gitignore
 cat >release.sh <<'SCRIPT'
-. tests/lib/suites.sh
+. tests/runner/gate.sh
 for name in shop_a shop_b other; do
 	suite $name bash -c 'echo "$0$TEST_PARTS" >>build/ran; echo "2 passed, 0 failed"; eval "${THEN:-}"' $name
 done
