@@ -5,7 +5,7 @@
 # Run `make clean` after you change one of them, or GRPC_LINK, or upgrade gRPC.
 
 # A newer compiler may warn about more, and that must not stop a user's build.  Only tests treat warnings as errors.
-WERROR ?= $(if $(filter quick test test-% unit sim fuzz check,$(MAKECMDGOALS)),1,0)
+WERROR ?= $(if $(filter quick test test-% soak unit sim fuzz check,$(MAKECMDGOALS)),1,0)
 export WERROR
 
 PKGS := libuv libnghttp2 libssl libcrypto libprotobuf-c sqlite3 zlib libzstd yaml-0.1 jansson

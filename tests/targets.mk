@@ -5,7 +5,6 @@
 
 test: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all test-programs
-	@if LIST_PARTS=1 tests/run.sh | grep -x fuzz >/dev/null; then tests/fuzz/run.sh --build; fi
 	@tests/run.sh
 
 # The checks for the edit loop.  BASE names the commit from which files count as changed.
@@ -48,9 +47,17 @@ test-libraries: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all
 	@tests/libraries/run.sh
 
+# The release gate, or one group of it: make test-release GROUP=data.
 .PHONY: test-release
 test-release: deps
-	@tests/release.sh
+	@$(MAKE) --no-print-directory -j$(JOBS) all test-programs
+	@tests/run.sh gate
+
+# The remaining tests, for a given time: make soak MINUTES=120.
+.PHONY: soak
+soak: deps
+	@$(MAKE) --no-print-directory -j$(JOBS) all test-programs
+	@tests/run.sh soak
 
 # Runs the simulator: make sim SEED=1 RUNS=1000 TOPOLOGY=star; docs/internals/simulator.md.
 .PHONY: sim
@@ -120,7 +127,7 @@ demo-fleet: deps
 
 test-fleet: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all
-	@tests/fleet/run.sh
+	@tests/run.sh $(if $(SHORT),fleet-short,fleet)
 
 # A pair on two simulated hosts survives FAULTS faults, first with etcd clients and then with two control planes.
 .PHONY: test-pair

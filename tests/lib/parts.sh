@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 #
-# parts.sh : runs tests part by part and adds up what they say.  Sourced by run.sh, long.sh and san.sh.
+# parts.sh : runs tests part by part and adds up what they say.  Sourced by the runner (tests/run.sh), and by
+# tests that have parts of their own.
 # REQUIRE_ALL=1 makes a skipped part a failure (CI sets it).  TEST_PARTS="NAME..." runs only these, and
 # EXCEPT_PARTS="NAME..." leaves these out. A name may be a pattern, such as pair_*. LIST_PARTS=1 only prints the names.
 #
@@ -9,6 +10,7 @@
 # with what it said last, instead of the whole run without a word: Go programs print what each goroutine waits for.
 # part_jobs is the number of parts that may run at the same time (default 1).
 # part_count, if set, is the number of selected parts, which the progress lines show.
+# PART_LOGS names the directory of the logs. Each part gets another one for its own parts.
 
 passed=0 failed=0 skipped=0
 known=()     # the names of all parts
@@ -17,19 +19,26 @@ durations=() # "SECONDS NAME" of each part
 declare -A results=() # "RESULT PASSED FAILED SKIPPED SECONDS" of each part, by name
 part_seconds=${part_seconds:-0}
 part_jobs=${part_jobs:-1}
-logs=build/test-logs
-mkdir -p $logs
+logs=${PART_LOGS:-build/test-logs}
+mkdir -p "$logs"
+failure_pattern='FAILED|WRONG|^not ok'
 declare -A running=() started=() limits=() # the name, start time and limit of each running part, by process id
+declare -A stopped=() # for each part that part_stop has ended, the number of failures that it had reported until then
 broken_off() {
 	local pid
+	trap '' INT TERM QUIT
 	for pid in "${!running[@]}"; do
-		kill "$pid"
 		echo "== ${running[$pid]} was interrupted:"
 		tail -n 60 "$logs/${running[$pid]}.log"
+		kill "$pid"
 	done
+	[ ${#running[@]} = 0 ] || wait "${!running[@]}"
+	failed=$((failed + 1))
+	parts_report parts_interrupted
 	exit 130
 }
-trap broken_off INT TERM
+parts_interrupted() { echo "Interrupted after $SECONDS s, during: ${running[*]}"; }
+trap broken_off INT TERM QUIT
 
 # part_matches NAME "PATTERN..."
 part_matches() {
@@ -44,49 +53,64 @@ part_matches() {
 
 part_is_selected() { part_matches "$1" "${TEST_PARTS:-*}" && ! part_matches "$1" "${EXCEPT_PARTS:-}"; }
 
-# part NAME COMMAND... : starts a part in its own process group (set -m), so that the limit ends all its processes.
-# Returns when another part may start.
-part() {
+# part_start NAME COMMAND... : starts a part in its own process group (set -m), so that the limit ends all its processes.
+part_start() {
 	local name=$1
 	shift
-	known+=("$name")
-	part_is_selected "$name" || return 0
-	if [ "${LIST_PARTS:-}" = 1 ]; then
-		echo "$name"
-		return
-	fi
-	echo "== $name"
 	set -m
 	# A part may have parts of its own, to which this selection does not apply.
-	TEST_PARTS='' EXCEPT_PARTS='' timeout --signal=QUIT --kill-after=30 "$part_seconds" "$@" >"$logs/$name.log" 2>&1 </dev/null &
+	TEST_PARTS='' EXCEPT_PARTS='' PART_LOGS=$logs/$name \
+		timeout --signal=QUIT --kill-after=30 "$part_seconds" "$@" >"$logs/$name.log" 2>&1 </dev/null &
 	running[$!]=$name started[$!]=$SECONDS limits[$!]=$part_seconds
 	set +m
+}
+
+# part_stop PID : ends a part early. Its result is partly-run, unless it has already reported a failure.
+part_stop() {
+	local name=${running[$1]}
+	[ -z "${stopped[$name]:-}" ] || return 0
+	stopped[$name]=$(grep -acE "$failure_pattern|^   [^ ]+: [0-9]+ passed, [1-9]" "$logs/$name.log")
+	kill "$1" 2>/dev/null || unset "stopped[$name]"
+}
+
+# part NAME COMMAND... : starts a part if it is selected. Returns when another part may start.
+part() {
+	known+=("$1")
+	part_is_selected "$1" || return 0
+	if [ "${LIST_PARTS:-}" = 1 ]; then
+		echo "$1"
+		return
+	fi
+	echo "== $1"
+	part_start "$@"
 	parts_wait $((part_jobs - 1))
+}
+
+# parts_collect : counts one part that has ended, and sets `ended` to its name. Fails if there is none.
+parts_collect() {
+	local pid
+	for pid in "${!running[@]}"; do
+		kill -0 "$pid" 2>/dev/null && continue
+		ended=${running[$pid]}
+		wait "$pid"
+		count_part "$ended" $? $((SECONDS - started[$pid])) "${limits[$pid]}"
+		unset "running[$pid]"
+		return 0
+	done
+	return 1
 }
 
 # parts_wait [COUNT] : counts the parts that end, until at most COUNT (default 0) are running.
 parts_wait() {
-	local pid reported=$SECONDS
 	while [ ${#running[@]} -gt "${1:-0}" ]; do
-		for pid in "${!running[@]}"; do
-			kill -0 "$pid" 2>/dev/null && continue
-			wait "$pid"
-			count_part "${running[$pid]}" $? $((SECONDS - started[$pid])) "${limits[$pid]}"
-			unset "running[$pid]"
-			continue 2
-		done
-		if [ -n "${part_count:-}" ] && [ $((SECONDS - reported)) -ge 30 ]; then
-			echo "   still running after $SECONDS s: ${running[*]}"
-			reported=$SECONDS
-		fi
-		sleep 0.2
+		parts_collect || sleep 0.2
 	done
 }
 
 # show_failure NAME : the end of a part's log, and then its failed checks, which the logs of servers may have displaced.
 show_failure() {
-	tail -n 60 "$logs/$1.log"
-	head -n -60 "$logs/$1.log" | grep -aE 'FAILED|WRONG|^not ok' | tail -n 10
+	tail -n 60 "$logs/$1.log" | cut -c 1-1000
+	head -n -60 "$logs/$1.log" | grep -aE "$failure_pattern" | tail -n 10 | cut -c 1-1000
 }
 
 # count_part NAME STATUS SECONDS LIMIT : the part's last "N passed, N failed[, N skipped]" line counts.
@@ -98,7 +122,10 @@ count_part() {
 	f=$(sed -E 's/.* ([0-9]+) failed.*/\1/' <<<"${line:-0 passed, 0 failed}")
 	s=$(sed -nE 's/.* ([0-9]+) skipped$/\1/p' <<<"$line")
 	s=${s:-0}
-	if [ "$code" -eq 77 ] && [ "$f" -eq 0 ]; then
+	if [ -n "${stopped[$name]:-}" ]; then
+		echo "stopped after $seconds s, because its time was up" | tee -a "$logs/$name.log" | sed "s/^/   $name: /"
+		result=partly-run p=0 f=${stopped[$name]} s=0
+	elif [ "$code" -eq 77 ] && [ "$f" -eq 0 ]; then
 		s=$((s > 0 ? s : 1)) # it cannot run on this machine and has said why
 	elif [ "$f" -eq 0 ] && { [ "$code" -ne 0 ] || [ $((p + s)) -eq 0 ]; }; then
 		f=1 # it broke off without counting, or counted nothing
@@ -130,10 +157,10 @@ parts_table() {
 	{
 		echo "PART RESULT PASSED FAILED SKIPPED SECONDS"
 		for name in "${known[@]}"; do echo "$name ${results[$name]:-not-run - - - -}"; done
-	} | awk '{ printf "%-32s %-8s %8s %7s %8s %8s\n", $1, $2, $3, $4, $5, $6 }'
+	} | awk '{ printf "%-32s %-10s %8s %7s %8s %8s\n", $1, $2, $3, $4, $5, $6 }'
 }
 
-# parts_end [SUMMARY] : repeats what failed, runs SUMMARY (default: parts_slowest) and prints the closing line.
+# parts_end [SUMMARY] : waits for all parts, and reports.
 parts_end() {
 	local name pattern patterns
 	[ "${LIST_PARTS:-}" != 1 ] || return 0
@@ -146,6 +173,12 @@ parts_end() {
 		echo "there is no part named $pattern. The parts are: ${known[*]}"
 		failed=$((failed + 1))
 	done
+	parts_report "$@"
+}
+
+# parts_report [SUMMARY] : repeats what failed, runs SUMMARY (default: parts_slowest) and prints the closing line.
+parts_report() {
+	local name
 	for name in "${broken[@]}"; do
 		echo
 		echo "== $name failed; $logs/$name.log ends so:"

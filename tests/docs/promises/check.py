@@ -29,7 +29,7 @@ def without_comments(path):
 
 @functools.cache
 def script_lines():
-    paths = [*TESTS.rglob("*.sh"), *TESTS.glob("*.mk")]
+    paths = [*TESTS.rglob("*.sh"), *TESTS.glob("*.mk"), TESTS / "parts.txt"]
     return [line for path in paths for line in without_comments(path).splitlines()]
 
 
