@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Corrupts the database or the WAL of real servers at random, and compares what they serve with a ledger.
 
-docs/internals/testing.md has the rules. The directory of a failed run is kept.
+README.md has the rules. The directory of a failed run is kept.
 """
 import argparse
 import collections
