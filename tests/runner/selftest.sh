@@ -117,7 +117,8 @@ ok "the other commands accept it" runs 0 pair_c TEST_PARTS=long_pair_c tests/run
 ok "a part does not inherit the selection" \
 	ends 0 'THEN=[ -z "$TEST_PARTS$SHORT$MAKEFLAGS" ]' make test TEST_PARTS=pair_a SHORT=1
 ok "a setting must be a number" runs 1 '' MINUTES=soon tests/run.sh soak
-for row in 'x cl - waits 1 -' 'x ci al waits 1 -' 'x ci - wait 1 -' 'x ci - waits 1s -' 'x ci - waits 1 a' 'a ci - waits 1 -'; do
+for row in 'x cl - waits 1 -' 'x ci al waits 1 -' 'x ci - wait 1 -' 'x ci - waits 1s -' 'x ci - waits 1 a' \
+	'a test - waits 1 -'; do
 	table 'a test - waits 1 -' "$row"
 	ok "the row '$row' is refused" runs 1 '' tests/run.sh
 done
@@ -133,7 +134,8 @@ ok "all kinds run" runs 0 'b1 b2 c1 c2 t w x' tests/run.sh
 ok "two computing parts fill two cores" omits 'c1 c2.* w' cat build/together
 ok "one background part runs at a time" omits 'b1 b2' cat build/together
 ok "only that runs beside a timed part" omits 'c. t|t [wx]' cat build/together
-ok "nothing runs beside a part that is alone" omits ' x' cat build/together
+ok "a part that is alone runs too" runs 0 'b1 w x' 'TEST_PARTS=b1 w x' tests/run.sh
+ok "but nothing beside it" omits ' x' cat build/together
 ok "TEST_JOBS=1 runs one part at a time" ends 0 TEST_JOBS=1 'TEST_PARTS=c1 w b1' tests/run.sh
 ok "and no other beside it" omits ' ' cat build/together
 
