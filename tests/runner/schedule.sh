@@ -148,12 +148,13 @@ run_queue() {
 
 # The end of the output is the part of a long log that is always kept, so it names each failure once more.
 show_repeats() {
-	local name
+	local name variable settings="SEED=$seed"
+	for variable in DURATION HUB KUBE REQUIRE_ALL; do settings+=${!variable:+ $variable=${!variable}}; done
 	echo
 	echo "The parts took $((SECONDS / 60)) min $((SECONDS % 60)) s."
 	for name in "${broken[@]}"; do
 		echo
-		echo "$name failed. To repeat it: $repeat_with TEST_PARTS=$name SEED=$seed${DURATION:+ DURATION=$DURATION}${HUB:+ HUB=$HUB}"
+		echo "$name failed. To repeat it: $repeat_with TEST_PARTS=$name $settings"
 		grep -aE "$failure_pattern|^[A-Za-z.]*(Error|Expired)\b" "$logs/$name.log" | tail -n 5 | cut -c 1-300
 	done
 }
