@@ -1,8 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# long.sh : `make test-long`, which runs the set `long` of tests/parts.txt. Its random tests run for the counts and times
-# below instead of DURATION, and no part has a time limit. Each setting is an environment variable, and the table has
-# a few more. With the defaults, the run takes more than a day on two cores.
+# long.sh : `make test-long`, which runs the set `long` of tests/parts.txt. Its random tests run for the counts and
+# times below instead of DURATION, and no part has a time limit. Each setting is an environment variable, and the table
+# has a few more. With the defaults, the run takes more than a day on two cores.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 export ONE_ROUND=1 HANG_SECONDS=0

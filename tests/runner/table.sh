@@ -52,8 +52,8 @@ table_matches() {
 	if [ "$1" = long ]; then part_matches "${2#long_}" "$3"; else [[ $3 == *long_* ]] && part_matches "long_$2" "$3"; fi
 }
 
-# table_select SET : sets `selected` to the parts of the set that TEST_PARTS and EXCEPT_PARTS leave. A name in TEST_PARTS
-# that the set lacks selects that part from any tier.
+# table_select SET : sets `selected` to the parts of the set that TEST_PARTS and EXCEPT_PARTS leave. A name in
+# TEST_PARTS that the set lacks selects that part from any tier.
 table_select() {
 	local name pattern patterns members found
 	local -A wanted=()
