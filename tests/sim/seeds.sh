@@ -1,15 +1,18 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# seeds.sh : runs the simulator with the seeds of tests/sim/seeds.
+# seeds.sh : runs the seeds of tests/sim/seeds. The topology "fleet" selects the fleet simulator.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-program=${SIM:-build/release/tests/sim/sim}
 passed=0 failed=0
 
 while read -r seed topology flag; do
 	[[ $seed =~ ^[0-9]+$ ]] || continue
-	arguments=(--seed "$seed" ${flag:+"$flag"})
-	[ "$topology" = any ] || arguments+=(--topology "$topology")
+	program=${SIM:-build/release/tests/sim/sim} arguments=(--seed "$seed" ${flag:+"$flag"})
+	case $topology in
+	any) ;;
+	fleet) program=${FLEET_SIM:-build/release/tests/sim/fleet/sim} ;;
+	*) arguments+=(--topology "$topology") ;;
+	esac
 	if "$program" "${arguments[@]}" >/dev/null 2>&1; then
 		passed=$((passed + 1))
 	else

@@ -104,6 +104,19 @@ static bool has_converged(bool is_exact)
 	return helm_is_done();
 }
 
+/* A restored hub cannot ask for approval to undo a change of a selector that it has lost. */
+static void delete_unapproved_objects(struct sim_site *site, int placement)
+{
+	if (!world.hub.backup || !histories[site->index].was_restored ||
+	    !has_state(site, placement, "Blocked") ||
+	    !status_mentions(placement, "delete the object at the site"))
+		return;
+	for (int i = 0; i < OBJECTS; i++)
+		if (catalog[i].placement == placement &&
+		    end_object(&site->edge, i).selector != fleet_object(i).selector)
+			site_delete(site, i);
+}
+
 /* The operator does only what the status asks for. */
 static void attend(void)
 {
@@ -120,6 +133,7 @@ static void attend(void)
 
 			site_approve_held_changes(site);
 			invariants_note_approval(site);
+			delete_unapproved_objects(site, i);
 			if ((receipt.request != REQUEST_RESET || receipt.applying[0]) &&
 			    (receipt.kept || has_state(site, i, "RolledBack") ||
 			     (has_state(site, i, "Blocked") && invariants_may_be_blocked(site))))
