@@ -4,7 +4,7 @@
 #
 # The formatter checks all C files, and clang-tidy checks all .c files of the product. Everything else is checked only
 # if it is newer than the linters, that is, if it is not listed in `before` or `before-c`. ANALYZER=1 adds clang's
-# static analyzer for the newer .c files of the product; CI sets it. Each linter must first report a seeded fault.
+# static analyzer for the newer .c files of the product; the gate sets it. Each linter must first report a seeded fault.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 # shellcheck source=tests/lib/lib.sh
