@@ -63,9 +63,14 @@ int64_t windows_wait_ms(const struct sim_site *site)
 	return wait_ms(world.model.sites[site->index].window, world.now_ms);
 }
 
-/* A site without a workload only gets further objects. */
+/* A site without a workload only gets further objects. A site that is between two hooks of its
+ * first installation continues too, even if the release has changed since the first step. */
 static bool is_installation(const struct delivery *delivery)
 {
+	const struct receipt *before = &delivery->before;
+
+	if (world.has_helm && !before->sequence && before->notes.finishing && !before->recovering)
+		return true;
 	for (int i = 0; i < OBJECTS; i++) {
 		const struct sim_object *old = &delivery->base->objects[i],
 					*new = &delivery->target->objects[i];
@@ -74,7 +79,7 @@ static bool is_installation(const struct delivery *delivery)
 		    (catalog[i].kind == SIM_DEPLOYMENT || !object_has_same_fields(old, new)))
 			return false;
 	}
-	return !delivery->before.recovering;
+	return !before->recovering;
 }
 
 /* The operator has taken back a release with which the site is not well. */
