@@ -67,6 +67,11 @@ static int on_header_value(http_parser *parser, const char *at, size_t size)
 {
 	struct http1_session *session = session_of(parser);
 
+	/* The parser lets a value begin with NUL, but NUL separates the stored fields. */
+	if (memchr(at, 0, size)) {
+		http1_refuse(session, 400, "400 Bad Request: invalid header value\n");
+		return 1;
+	}
 	return !count_header_bytes(session, size) ||
 	       !http1_fields_value(&session->fields, bytes_of(at, size));
 }
