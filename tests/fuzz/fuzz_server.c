@@ -167,6 +167,18 @@ static void judge_grant(struct server_rig *rig, const struct peer_stream *stream
 
 /* --- calls ------------------------------------------------------------------------------------ */
 
+/* The model knows no alarms, and none of the keys that locks and elections write. */
+static bool escapes_model(const struct method *method)
+{
+	static const char *const names[] = {"Alarm",	"Lock",	    "Unlock",
+					    "Campaign", "Proclaim", "Resign"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (!strcmp(method->name, names[i]))
+			return true;
+	return false;
+}
+
 static void call_judged(struct server_rig *rig, const struct method *method, struct bytes message)
 {
 	static const struct {
@@ -181,8 +193,7 @@ static void call_judged(struct server_rig *rig, const struct method *method, str
 	struct peer_stream *stream = server_rig_call(rig, method, message);
 	struct arena arena;
 
-	/* A raised alarm changes what writes answer; the model knows no alarms. */
-	rig->is_alarmed = rig->is_alarmed || !strcmp(method->name, "Alarm");
+	rig->is_alarmed = rig->is_alarmed || escapes_model(method);
 	if (method->kind != METHOD_UNARY || rig->is_alarmed)
 		return;
 	arena_init(&arena, ARENA_BYTES_MAX);
