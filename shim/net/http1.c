@@ -67,9 +67,10 @@ static int on_header_value(http_parser *parser, const char *at, size_t size)
 {
 	struct http1_session *session = session_of(parser);
 
-	/* The parser lets a value begin with NUL, but NUL separates the stored fields. */
+	/* The parser lets a value begin with NUL, but NUL separates the stored fields. The answer
+	 * is the one for a NUL that the parser finds itself. */
 	if (memchr(at, 0, size)) {
-		http1_refuse(session, 400, "400 Bad Request: invalid header value\n");
+		http1_refuse(session, 400, "400 Bad Request\n");
 		return 1;
 	}
 	return !count_header_bytes(session, size) ||
