@@ -55,12 +55,18 @@ static int on_url(http_parser *parser, const char *at, size_t size)
 	return !count_header_bytes(session, size);
 }
 
+/* Trailers, which follow a chunked body, are ignored, because the stored fields are complete. */
+static bool is_trailer(const http_parser *parser)
+{
+	return parser->flags & F_TRAILING;
+}
+
 static int on_header_field(http_parser *parser, const char *at, size_t size)
 {
 	struct http1_session *session = session_of(parser);
 
 	return !count_header_bytes(session, size) ||
-	       !http1_fields_name(&session->fields, bytes_of(at, size));
+	       (!is_trailer(parser) && !http1_fields_name(&session->fields, bytes_of(at, size)));
 }
 
 static int on_header_value(http_parser *parser, const char *at, size_t size)
@@ -74,7 +80,7 @@ static int on_header_value(http_parser *parser, const char *at, size_t size)
 		return 1;
 	}
 	return !count_header_bytes(session, size) ||
-	       !http1_fields_value(&session->fields, bytes_of(at, size));
+	       (!is_trailer(parser) && !http1_fields_value(&session->fields, bytes_of(at, size)));
 }
 
 /* Whether the handler reads the body. */
