@@ -2,6 +2,7 @@
 #include "shim/snapshot/verifier.h"
 
 #include "shim/base/clock.h"
+#include "shim/base/limits.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
 #include "shim/base/startup.h"
@@ -12,6 +13,7 @@
 #include "shim/store/files/set_aside.h"
 #include "shim/store/replica.h"
 
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -24,6 +26,7 @@
 #define CHECK_PAUSE_MAX_NS (3600 * NS_PER_SECOND)
 #define CHECK_WAL_BYTES_MAX (64 * MIB) /* half of the size at which writes are refused */
 #define FINDING_BYTES 256
+#define TRIMMING_BLOCK_BYTES (64 * KIB) /* the smallest block whose release makes glibc trim */
 
 struct verifier {
 	struct ticker ticker;
@@ -80,6 +83,19 @@ static int should_stop(void *context)
 	return verifier->was_interrupted;
 }
 
+/* A check builds a second index, and the server would keep up to MALLOC_KEPT_BYTES of it.
+ * malloc_trim() does not release the end of a thread's heap.  Only freeing a large block does, and
+ * only above the trim threshold. */
+static void release_memory(void)
+{
+	void *volatile block = malloc(TRIMMING_BLOCK_BYTES);
+
+	mallopt(M_TRIM_THRESHOLD, 0);
+	free(block);
+	mallopt(M_TRIM_THRESHOLD, MALLOC_KEPT_BYTES);
+	malloc_trim(0);
+}
+
 /* Returns DAMAGED or OK, or another error if the check has no result. */
 static enum err run_check(struct verifier *verifier)
 {
@@ -94,6 +110,7 @@ static enum err run_check(struct verifier *verifier)
 	e = store_check(verifier->data_dir, &report, problem);
 	if (report.out)
 		fclose(report.out);
+	release_memory();
 	if (verifier->was_interrupted ||
 	    (e && shortages != fault_count(ERR_NOMEM) + fault_count(ERR_FILES)))
 		return ERR_AGAIN;
