@@ -20,6 +20,7 @@
 #include <sys/stat.h>
 
 #define STEP_MS 1000 /* with PAGE_SCAN_STEP_BYTES, a pass over 2 GiB takes 35 minutes */
+#define IDLE_STEP_MS 2500 /* between passes, the wake-ups are much of an idle server's CPU time */
 #define FIRST_SCAN_NS (10 * NS_PER_SECOND) /* a machine may restart more often than it scans */
 #define SCAN_PAUSE_NS (24 * 3600 * NS_PER_SECOND)
 #define CHECK_PAUSE_MIN_NS (10 * NS_PER_SECOND)
@@ -245,6 +246,9 @@ static void tick(struct ticker *ticker)
 		read_rows(verifier, now_ns);
 	else if (now_ns >= verifier->scan_due_ns)
 		read_pages(verifier, request, now_ns);
+	ticker->period_ms = verifier->is_check_wanted || now_ns >= verifier->scan_due_ns
+				    ? STEP_MS
+				    : IDLE_STEP_MS;
 }
 
 /* --- interface -------------------------------------------------------------------------------- */
@@ -280,8 +284,8 @@ enum err verifier_start(struct store *store, const char *data_dir, struct verifi
 	/* A repair may have left placeholders, which have to be reported at once. */
 	verifier->is_check_wanted = set_aside_usage(data_dir, "corrupt").count > 0;
 	verifier->scan_due_ns = clock_now_ns(&clock_system) + FIRST_SCAN_NS;
-	verifier->ticker = (struct ticker){
-		.name = "kedge-verify", .tick = tick, .period_ms = STEP_MS, .is_background = true};
+	verifier->ticker =
+		(struct ticker){.name = "kedge-verify", .tick = tick, .is_background = true};
 	*ret_verifier = verifier; /* also after an error: the file must stay open */
 	return ticker_start(&verifier->ticker);
 }
