@@ -2,6 +2,7 @@
 #include "tests/fuzz/server_rig.h"
 
 #include "shim/base/limits.h"
+#include "shim/rpc/wait_queue.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdio.h>
@@ -9,6 +10,7 @@
 #include <time.h>
 
 #define STREAM_TURNS 5
+#define WAITING_TURNS 100
 #define PAUSE_NS 100000
 
 static void on_commit(void *context, const struct store_commit *commit)
@@ -139,9 +141,12 @@ const struct method *server_rig_method(const char *name)
 struct peer_stream *server_rig_call(struct server_rig *rig, const struct method *method,
 				    struct bytes message)
 {
-	unsigned turns = method->kind == METHOD_UNARY
-				 ? SERVER_RIG_WAIT_MS * (unsigned)(NS_PER_MS / PAUSE_NS)
-				 : STREAM_TURNS;
+	/* Lock and Campaign wait for as long as another key is ahead of theirs. */
+	const bool may_wait = method->on_end == wait_queue_end;
+	const bool must_end = method->kind == METHOD_UNARY && !may_wait;
+	unsigned turns = must_end   ? SERVER_RIG_WAIT_MS * (unsigned)(NS_PER_MS / PAUSE_NS)
+			 : may_wait ? WAITING_TURNS
+				    : STREAM_TURNS;
 	struct peer_stream *stream;
 	char path[128];
 	int32_t id;
@@ -156,7 +161,7 @@ struct peer_stream *server_rig_call(struct server_rig *rig, const struct method 
 			break;
 		nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
 	}
-	fuzz_must_say(stream->is_ended || method->kind != METHOD_UNARY, path);
+	fuzz_must_say(stream->is_ended || !must_end, path);
 	fuzz_must(!stream->is_ended || (stream->http_status == 200 && stream->grpc_status >= 0 &&
 					stream->grpc_status <= STATUS_UNAUTHENTICATED));
 	return stream;

@@ -36,7 +36,8 @@ struct server_rig *server_rig_open(void);
 void server_rig_close(struct server_rig *rig);
 
 const struct method *server_rig_method(const char *name);
-/* Waits for the end of a unary call; a stream gets a few turns, and its messages are looked at. */
+/* Waits for the end of a unary call.  A stream, or a call that waits for a lock, gets a few turns,
+ * and may stay open. */
 struct peer_stream *server_rig_call(struct server_rig *rig, const struct method *method,
 				    struct bytes message);
 /* One more message on the Watch call; what comes back must be WatchResponses. */
