@@ -19,7 +19,9 @@ esac
 for variable in TEST_JOBS MINUTES PART_MINUTES DURATION; do
 	[[ ${!variable:-1} =~ ^[1-9][0-9]*$ ]] || refuse "$variable must be a positive number"
 done
-[[ ${SEED:-1} =~ ^(0|[1-9][0-9]*)$ ]] || refuse "SEED must be a number"
+for variable in SEED HANG_SECONDS; do
+	[[ ${!variable:-1} =~ ^(0|[1-9][0-9]*)$ ]] || refuse "$variable must be a number"
+done
 
 table_read
 if [[ $mode == gate && -n ${GROUP:-} ]]; then table_select "gate:$GROUP"; else table_select "$mode"; fi

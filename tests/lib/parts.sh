@@ -26,11 +26,11 @@ declare -A running=() started=() limits=() # the name, start time and limit of e
 declare -A stopped=() # for each part that part_stop has ended, the number of failures that it had reported until then
 broken_off() {
 	local pid
-	trap '' INT TERM QUIT
+	trap '' INT TERM QUIT HUP
 	for pid in "${!running[@]}"; do
 		echo "== ${running[$pid]} was interrupted:"
 		tail -n 60 "$logs/${running[$pid]}.log"
-		kill "$pid"
+		part_stop "$pid"
 	done
 	[ ${#running[@]} = 0 ] || wait "${!running[@]}"
 	failed=$((failed + 1))
@@ -38,7 +38,7 @@ broken_off() {
 	exit 130
 }
 parts_interrupted() { echo "Interrupted after $SECONDS s, during: ${running[*]}"; }
-trap broken_off INT TERM QUIT
+trap broken_off INT TERM QUIT HUP
 
 # part_matches NAME "PATTERN..."
 part_matches() {
@@ -88,12 +88,16 @@ part() {
 
 # parts_collect : counts one part that has ended, and sets `ended` to its name. Fails if there is none.
 parts_collect() {
-	local pid
+	local pid code seconds
 	for pid in "${!running[@]}"; do
 		kill -0 "$pid" 2>/dev/null && continue
 		ended=${running[$pid]}
 		wait "$pid"
-		count_part "$ended" $? $((SECONDS - started[$pid])) "${limits[$pid]}"
+		code=$? seconds=$((SECONDS - started[$pid]))
+		# A shell and its background jobs ignore the SIGQUIT that ends a hung part.
+		[[ $code != 137 || ${limits[$pid]} == 0 || $seconds -lt ${limits[$pid]} ]] || code=124
+		[ "$code" != 124 ] || kill -KILL -- "-$pid" 2>/dev/null
+		count_part "$ended" "$code" "$seconds" "${limits[$pid]}"
 		unset "running[$pid]"
 		return 0
 	done

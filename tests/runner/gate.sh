@@ -20,6 +20,7 @@ prepare() {
 	local name result count left=()
 	mapfile -t known < <(table_set gate)
 	if is_at_commit; then
+		mkdir -p "$records" || refuse "cannot create $records; set RESULTS to another directory"
 		for name in "${names[@]}"; do
 			[ ! -s "$records/$name" ] || results[$name]=$(tail -n 1 "$records/$name")
 		done
@@ -28,6 +29,8 @@ prepare() {
 		read -r result count _ <<<"${results[$name]:-}"
 		if [ "$result" = passed ]; then passed=$((passed + count)); else left+=("$name"); fi
 	done
+	[ ${#left[@]} = ${#selected[@]} ] ||
+		echo "$((${#selected[@]} - ${#left[@]})) parts have already passed on this commit, and do not run again."
 	selected=("${left[@]}")
 	queue_for_speed
 }

@@ -7,6 +7,7 @@
 
 before_part() { :; } # NAME
 after_part() { :; }  # NAME
+declare -A seed_of=() # of the parts that do not use `seed`
 keeps_order=''       # If set, no part overtakes one that waits for a build.
 accepts_stops=''     # If set, a part that PART_MINUTES or the deadline has stopped does not count as failed.
 deadline=''          # The value of SECONDS at which all parts are stopped.
@@ -91,7 +92,7 @@ start() { # NAME
 	part_seconds=$(hang_limit "$1")
 	# A part does not inherit the variables that would select among its own tests.
 	part_start "$1" "${priority[@]}" env -u SHORT -u ONLY -u TIER -u GROUP -u PART_MINUTES -u MAKEFLAGS -u MAKELEVEL \
-		SEED="$seed" DURATION="${DURATION:-${seconds_of[$1]}}" bash -c "$command"
+		SEED="${seed_of[$1]:-$seed}" DURATION="${DURATION:-${seconds_of[$1]}}" bash -c "$command"
 }
 
 # A part that has no room holds back the later ones, because smaller parts would otherwise always take its place.
@@ -148,13 +149,25 @@ run_queue() {
 
 # The end of the output is the part of a long log that is always kept, so it names each failure once more.
 show_repeats() {
-	local name variable settings="SEED=$seed"
+	local name variable settings=''
 	for variable in DURATION HUB KUBE REQUIRE_ALL; do settings+=${!variable:+ $variable=${!variable}}; done
 	echo
 	echo "The parts took $((SECONDS / 60)) min $((SECONDS % 60)) s."
 	for name in "${broken[@]}"; do
 		echo
-		echo "$name failed. To repeat it: $repeat_with TEST_PARTS=$name $settings"
+		echo "$name failed. To repeat it: $repeat_with TEST_PARTS=$name SEED=${seed_of[$name]:-$seed}$settings"
 		grep -aE "$failure_pattern|^[A-Za-z.]*(Error|Expired)\b" "$logs/$name.log" | tail -n 5 | cut -c 1-300
 	done
+}
+
+# A failure that a part has reported before the interruption counts.
+parts_interrupted() {
+	local name
+	for name in "${running[@]}"; do
+		[ "${stopped[$name]:-0}" -gt 0 ] || continue
+		results[$name]="FAILED 0 ${stopped[$name]} 0 -" broken+=("$name")
+		after_part "$name"
+	done
+	show_repeats
+	echo "Interrupted after $SECONDS s, during: ${running[*]}"
 }

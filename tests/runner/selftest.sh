@@ -95,6 +95,8 @@ ok "but not make test" ends 0 'THEN=exit 77' make test
 ok "a broken build fails .ci/run" ends 1 BROKEN_BUILD=1 .ci/run
 ok "which counts it" closes_with '0 passed, 1 failed'
 ok "a part that hangs fails" ends 1 HANG_SECONDS=1 'THEN=exec sleep 600' tests/run.sh
+ok "so does one with a background job" ends 1 HANG_SECONDS=1 'THEN=sleep 600 & echo $! >build/pid; exec sleep 600' tests/run.sh
+ok "which is ended too" timeout 60 tail -n 0 --pid "$(<build/pid)" -f build/pid
 ok "so does one that is stopped" ends 1 PART_MINUTES=1 'THEN=exec sleep 600' tests/run.sh
 ok "a part that counts nothing fails" ends 1 'THEN=echo 0 passed, 0 failed' tests/run.sh
 ok "binary output does not hide the closing line" ends 0 'THEN=printf "\0\n"' tests/run.sh
@@ -122,6 +124,9 @@ for row in 'x cl - waits 1 -' 'x ci al waits 1 -' 'x ci - wait 1 -' 'x ci - wait
 	table 'a test - waits 1 -' "$row"
 	ok "the row '$row' is refused" runs 1 '' tests/run.sh
 done
+
+ok "the message names the column" eval "table 'x ci - wait 1 -'; ends 1 tests/run.sh && said 'KIND of the row x'"
+ok "a table can have CRLF" eval "table 'a test - waits 1 -'; sed -i 's/\$/\r/' tests/parts.txt; runs 0 a tests/run.sh"
 
 # --- The schedule ---
 
@@ -202,4 +207,17 @@ ok "a failure before the stop counts" ends 1 TEST_PARTS=b MINUTES=4 'THEN=echo F
 ok "a partial run does not clear it" ends 0 TEST_PARTS=b MINUTES=2 "$hangs" "${soak[@]}"
 ok "nor does a skipped one" ends 0 'TEST_PARTS=b c' 'THEN=exit 77' "${soak[@]}"
 ok "so the table still has it" prints 'partly-run FAILED skipped' results
+ok "nor does another seed" ends 0 TEST_PARTS=b SEED=0 "${soak[@]}"
+echo 'b passed 2020-01-01T00:00:00Z 0 1 1' >>tests/soak.txt
+ok "nor does a second row" ends 0 TEST_PARTS=a "${soak[@]}"
+ok "so the failure is still there" prints 'passed FAILED skipped' results
+ok "a failed part runs with its seed again" ends 0 TEST_PARTS=b "${soak[@]}"
+ok "which clears it" prints 'passed passed skipped' results
+ok "an interrupted soak fails" \
+	ends 130 TEST_PARTS=c 'THEN=echo FAILED; kill -HUP "$RUNNER"; exec sleep 600' bash -c 'RUNNER=$$ exec tests/run.sh soak'
+ok "it records a failure that was printed" prints 'passed passed FAILED' results
+ok "and says how to repeat it" said '^c failed.* make soak TEST_PARTS=c SEED='
+table 'tool build - alone 1 - exit 1' 'a soak - alone 1 tool' 'b soak - alone 1 -'
+ok "a failed build fails the soak" ends 1 TEST_PARTS=a "${soak[@]}"
+ok "but changes no row, and the failure of a removed part stays" prints 'passed passed FAILED' results
 count_end

@@ -13,23 +13,28 @@ refuse() {
 	exit 1
 }
 
+check_column() { [[ $3 =~ ^($4)$ ]] || refuse "tests/parts.txt: $2 of the row $1 cannot be '$3'"; } # ROW COLUMN VALUE FORM
+
 table_read() {
 	local name tier sets kind seconds needs command need
 	while read -r name tier sets kind seconds needs command || [ -n "$name" ]; do
 		[[ -n $name && $name != \#* ]] || continue
-		[[ $name =~ ^[a-z0-9_.-]+$ && $tier =~ ^(test|ci|gate:[a-z]+|soak|build|none)$ &&
-			$sets =~ ^(-|(,?(all|long|fleet|fleet-short))+)$ && $kind =~ ^(waits|computes|timed|alone|background)$ &&
-			$seconds =~ ^[1-9][0-9]*$ && -n $command ]] || refuse "tests/parts.txt: the row $name is not valid"
+		check_column "$name" NAME "$name" '[a-z0-9_.-]+'
+		check_column "$name" TIER "$tier" 'test|ci|gate:[a-z]+|soak|build|none'
+		check_column "$name" SETS "$sets" '-|(,?(all|long|fleet|fleet-short))+'
+		check_column "$name" KIND "$kind" 'waits|computes|timed|alone|background'
+		check_column "$name" SECONDS "$seconds" '[1-9][0-9]*'
+		check_column "$name" COMMAND "$command" '.+'
 		[ -z "${tier_of[$name]:-}" ] || refuse "tests/parts.txt: there are two rows named $name"
 		[ "$needs" != - ] || needs=''
 		for need in ${needs//,/ }; do
-			[[ ${tier_of[$need]:-} == build && $tier != build ]] ||
-				refuse "tests/parts.txt: $name needs $need, but only a test can need a build in an earlier row"
+			[ "${tier_of[$need]:-}" = build ] || refuse "tests/parts.txt: $name needs $need, but no earlier row builds that"
+			[ "$tier" != build ] || refuse "tests/parts.txt: the build $name cannot need another one"
 		done
 		names+=("$name")
 		tier_of[$name]=$tier sets_of[$name]=$sets kind_of[$name]=$kind
 		seconds_of[$name]=$seconds needs_of[$name]=${needs//,/ } command_of[$name]=$command
-	done <tests/parts.txt
+	done < <(tr -d '\r' <tests/parts.txt)
 }
 
 # table_set SET : prints the parts of a tier, of a group such as gate:data, or of a set in the column SETS.
@@ -65,7 +70,7 @@ table_select() {
 			! table_matches "$1" "$name" "$pattern" || wanted[$name]=1 found=1
 		done
 		[ -z "$found" ] || continue
-		[ -n "${tier_of[$pattern]:-}" ] || refuse "no part of $1 matches $pattern; tests/parts.txt lists the parts"
+		[ -n "${tier_of[$pattern]:-}" ] || refuse "no part of the set '$1' matches $pattern; give the full name from tests/parts.txt"
 		wanted[$pattern]=1
 	done
 	selected=()
