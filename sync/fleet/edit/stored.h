@@ -7,7 +7,7 @@
 #ifndef SYNC_FLEET_EDIT_STORED_H
 #define SYNC_FLEET_EDIT_STORED_H
 
-#include "sync/codec/object.h"
+#include "sync/codec/template_generation.h"
 #include "sync/fleet/workspace.h"
 #include "sync/object/object_json.h"
 
@@ -24,9 +24,6 @@ enum {
 	METADATA_ANNOTATIONS = 12,
 	METADATA_FINALIZERS = 14,
 };
-
-/* An apiserver counts the changes of a DaemonSet's template in this annotation. */
-#define TEMPLATE_GENERATION "deprecated.daemonset.template.generation"
 
 struct stored_object {
 	struct bytes value;
