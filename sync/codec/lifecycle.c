@@ -124,8 +124,7 @@ static void read_spec(struct lifecycle_reader *reader, struct bytes kind, const 
 	else if (slice_is(kind, "StatefulSet"))
 		read_set(reader, fields_of(reader, spec), lifecycle);
 	else if (slice_is(kind, "PersistentVolumeClaim"))
-		lifecycle->has_volume =
-			find_text(reader, fields_of(reader, spec), "volumeName", 3).size > 0;
+		lifecycle->volume = find_text(reader, fields_of(reader, spec), "volumeName", 3);
 }
 
 enum err lifecycle_read(struct bytes value, struct arena *arena, struct lifecycle *ret_lifecycle)

@@ -24,8 +24,8 @@ struct lifecycle {
 	bool is_terminating; /* The object has a deletionTimestamp. */
 	struct object_reference *owners;
 	size_t owner_count;
-	bool is_claim;	 /* The object is a PersistentVolumeClaim. */
-	bool has_volume; /* The claim names its volume. */
+	bool is_claim;	     /* The object is a PersistentVolumeClaim. */
+	struct bytes volume; /* the name of the claim's volume, if it has one */
 
 	/* These fields describe a PersistentVolume. */
 	struct object_reference claim;

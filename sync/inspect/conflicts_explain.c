@@ -100,31 +100,40 @@ static bool may_be_owned(const struct key_report *report, const struct choices *
 	return false;
 }
 
-static const char *a_loser(struct reply *reply, const struct key_report *report,
-			   const struct choices *choices)
+/* Finds the writer of the effective version, and one whose version has lost. */
+static void find_sides(const struct key_report *report, const struct choices *choices,
+		       struct actor ret_sides[2])
 {
-	for (size_t i = 0; i < choices->count; i++)
-		if (!choices->list[i].quiet)
-			return reply_actor(reply, &choices->list[i]
-							   .rivals[choices->list[i].count - 1]
-							   .sibling->dot.actor);
-	for (size_t i = 0; i < report->state.count; i++)
-		if (!bytes_equal(report->state.births[i].uid, choices->shown->uid))
-			return reply_actor(reply, &report->state.births[i].dot.actor);
-	return "SITE";
+	ret_sides[0] = ret_sides[1] = choices->shown->dot.actor;
+	for (size_t i = 0; i < choices->count; i++) {
+		const struct choice *choice = &choices->list[i];
+
+		if (choice->quiet)
+			continue;
+		ret_sides[0] = choice->rivals[0].sibling->dot.actor;
+		ret_sides[1] = choice->rivals[choice->count - 1].sibling->dot.actor;
+		return;
+	}
+	for (size_t i = report->state.count; i > 0; i--)
+		if (!bytes_equal(report->state.births[i - 1].uid, choices->shown->uid))
+			ret_sides[1] = report->state.births[i - 1].dot.actor;
 }
 
-static void tell_changes(struct reply *reply, const struct key_report *report,
-			 const struct choices *choices)
+static void tell_command(struct reply *reply, const struct key_report *report, const char *purpose,
+			 const struct actor *actor)
+{
+	out_format(&reply->out, NULL, "%s: kedge conflicts resolve %s --take %s%s", purpose,
+		   reply_word(reply, PLAIN_WORD, reply_key_text(reply, report->key)),
+		   reply_word(reply, PLAIN_WORD, bytes_of_string(reply_actor(reply, actor))),
+		   reply_site_flag(reply));
+}
+
+static void tell_other_winners(struct reply *reply, const struct key_report *report,
+			       const struct choices *choices)
 {
 	const struct rules_key *key = &report->policy.subject.key;
-	const char *loser = a_loser(reply, report, choices);
 	struct out *out = &reply->out;
 
-	out_begin_list(out, "changes");
-	out_format(out, NULL, "for this conflict only: kedge conflicts resolve %s --take %s%s",
-		   reply_word(reply, PLAIN_WORD, reply_key_text(reply, report->key)),
-		   reply_word(reply, PLAIN_WORD, bytes_of_string(loser)), reply_site_flag(reply));
 	if (may_be_owned(report, choices))
 		out_format(out, NULL,
 			   "for this object: set the annotation %s to cloud, site or lww (last "
@@ -139,7 +148,30 @@ static void tell_changes(struct reply *reply, const struct key_report *report,
 		out_format(out, NULL,
 			   "or write a new value to the field, which supersedes all conflicting "
 			   "versions");
-	out_end(out);
+}
+
+/* If the losing version would destroy data, so would a rule that makes it win. */
+static void tell_changes(struct reply *reply, const struct key_report *report,
+			 const struct choices *choices)
+{
+	struct actor sides[2];
+	const char *loss;
+
+	find_sides(report, choices, sides);
+	loss = conflicts_loss_of_taking(reply, report, &sides[1]);
+	out_begin_list(&reply->out, "changes");
+	if (!loss) {
+		tell_command(reply, report, "for this conflict only", &sides[1]);
+		tell_other_winners(reply, report, choices);
+	} else {
+		out_format(&reply->out, NULL,
+			   "do not take the version from %s: it %s. Make the change that you need "
+			   "with kubectl",
+			   reply_actor(reply, &sides[1]), loss);
+		if (!conflicts_loss_of_taking(reply, report, &sides[0]))
+			tell_command(reply, report, "to keep the effective version", &sides[0]);
+	}
+	out_end(&reply->out);
 }
 
 /* --- the key ---------------------------------------------------------------------------------- */

@@ -241,6 +241,14 @@ static size_t count_quiet(const struct choices *choices)
 	return count;
 }
 
+static bool has_whole_versions(const struct choices *choices)
+{
+	for (size_t i = 0; i < choices->count; i++)
+		if (choices->list[i].is_atomic)
+			return true;
+	return false;
+}
+
 static void tell_state(struct reply *reply, const struct key_report *report,
 		       const struct choices *choices)
 {
@@ -254,7 +262,7 @@ static void tell_state(struct reply *reply, const struct key_report *report,
 			  BYTES_LITERAL("These objects have the same content. All sites use the "
 					"same one, so no decision is needed."));
 	if (quiet < choices->count) {
-		if (report->policy.policy.atomic)
+		if (has_whole_versions(choices))
 			out_format(out, "note",
 				   "one version of this object wins as a whole. To take a single "
 				   "field from another version, add --field to `kedge conflicts "

@@ -3,6 +3,7 @@
 
 #include "shim/base/slice.h"
 #include "sync/codec/scalar.h"
+#include "sync/codec/template_generation.h"
 
 #include <stdlib.h>
 
@@ -58,7 +59,7 @@ enum err edit_raise_generation(const struct key_report *report, struct arena *ar
 			       struct bytes *value)
 {
 	struct object before, after;
-	struct column *column;
+	struct column *column, annotation;
 	int64_t generation;
 	enum err e;
 
@@ -78,7 +79,10 @@ enum err edit_raise_generation(const struct key_report *report, struct arena *ar
 		return ERR_OK;
 	if (!scalar_put_generation(&column->id, generation + 1, arena, &column->bytes))
 		return fault(ERR_NOMEM, "a generation");
-	return object_splice(after.columns, after.count, arena, value);
+	e = template_generation_raise(&before, &after, false, arena, &annotation);
+	if (!e)
+		e = object_splice(after.columns, after.count, arena, value);
+	return e || !annotation.bytes.size ? e : edit_put_column(*value, &annotation, arena, value);
 }
 
 /* --- columns ---------------------------------------------------------------------------------- */

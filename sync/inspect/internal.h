@@ -128,6 +128,9 @@ void conflicts_list(struct reply *reply);
 void conflicts_show(struct reply *reply);
 void conflicts_explain(struct reply *reply);
 void conflicts_resolve(struct reply *reply);
+/* Returns data_loss_find() of the value that `conflicts resolve --take` would write. */
+const char *conflicts_loss_of_taking(struct reply *reply, const struct key_report *report,
+				     const struct actor *actor);
 void conflicts_restore(struct reply *reply);
 void pending_list(struct reply *reply);
 void pending_diff(struct reply *reply);

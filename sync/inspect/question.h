@@ -35,7 +35,8 @@ struct question {
 	size_t limit;
 	bool all;
 	bool full;
-	bool is_dry_run; /* a decision is prepared and reported, but not written */
+	bool accepts_loss; /* a decision may make Kubernetes delete a volume or dependents */
+	bool is_dry_run;   /* a decision is prepared and reported, but not written */
 };
 
 #endif

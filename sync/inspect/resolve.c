@@ -2,6 +2,7 @@
 /* resolve.c - takes one site's siblings: shows the object as if that site won, and writes it so. */
 #include "sync/inspect/internal.h"
 
+#include "sync/inspect/data_loss.h"
 #include "sync/inspect/edit.h"
 
 #include <inttypes.h>
@@ -265,7 +266,7 @@ static void write(struct resolving *resolving, const struct visible *visible)
 	};
 	enum err e = edit_raise_generation(&resolving->report, &reply->arena, &decision.value);
 
-	if (reply_error(reply, e))
+	if (reply_error(reply, e) || !data_loss_check(reply, &resolving->report, decision.value))
 		return;
 	if (resolving->choices.uids > 1 &&
 	    !bytes_equal(resolving->choices.shown->uid, visible->uid))
@@ -302,16 +303,36 @@ static bool take_atomic_field(const struct resolving *resolving, struct bytes *v
 	return !e;
 }
 
+static enum err find_favoured(const struct key_report *report, const struct favour *favour,
+			      struct arena *arena, struct visible *ret_visible)
+{
+	const struct policy policy = {
+		.context = favour,
+		.look = favour_look,
+		.rank = favour_rank,
+		.rank_birth = favour_birth,
+		.update_wins = report->policy.policy.update_wins,
+		.atomic = report->policy.policy.atomic,
+	};
+
+	return state_visible(&report->state, &policy, arena, ret_visible);
+}
+
+const char *conflicts_loss_of_taking(struct reply *reply, const struct key_report *report,
+				     const struct actor *actor)
+{
+	const struct favour favour = {.rules = &report->policy.policy, .actor = *actor};
+	struct visible visible;
+
+	if (reply_error(reply, find_favoured(report, &favour, &reply->arena, &visible)))
+		return NULL;
+	return data_loss_find(reply, report, visible.value);
+}
+
 void conflicts_resolve(struct reply *reply)
 {
 	struct resolving resolving = {.reply = reply};
 	struct key_report *report = &resolving.report;
-	struct policy policy = {
-		.context = &resolving.favour,
-		.look = favour_look,
-		.rank = favour_rank,
-		.rank_birth = favour_birth,
-	};
 	struct visible visible;
 	enum err e;
 
@@ -319,12 +340,10 @@ void conflicts_resolve(struct reply *reply)
 		return;
 	resolving.favour =
 		(struct favour){.rules = &report->policy.policy, .column = reply->question.column};
-	policy.update_wins = report->policy.policy.update_wins;
-	policy.atomic = report->policy.policy.atomic;
 	if (!reply_choices(reply, report, &resolving.choices) || !find_actor(&resolving) ||
 	    !gather_closes(&resolving))
 		return;
-	e = state_visible(&report->state, &policy, &reply->arena, &visible);
+	e = find_favoured(report, &resolving.favour, &reply->arena, &visible);
 	if (!e && !visible.present)
 		e = ERR_MALFORMED;
 	if (!reply_error(reply, e) && take_atomic_field(&resolving, &visible.value))

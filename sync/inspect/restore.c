@@ -4,6 +4,7 @@
 #include "sync/inspect/internal.h"
 
 #include "shim/base/slice.h"
+#include "sync/inspect/data_loss.h"
 #include "sync/inspect/edit.h"
 
 struct restoring {
@@ -124,9 +125,7 @@ static void restore_column(struct restoring *restoring)
 
 	if (is_identity(&closed->id) && !plain) {
 		reply_fail(
-			reply,
-			"Restore the other fields, or delete the current object first to restore "
-			"the whole object",
+			reply, "Restore the other fields one by one",
 			"this field identifies the object, and another object has this name now");
 		return;
 	}
@@ -144,7 +143,7 @@ static void restore_column(struct restoring *restoring)
 	}
 	if (!e)
 		e = edit_raise_generation(&restoring->report, &reply->arena, &value);
-	if (!reply_error(reply, e))
+	if (!reply_error(reply, e) && data_loss_check(reply, &restoring->report, value))
 		put(restoring, value,
 		    !travels(restoring) ? "Wrote a new version."
 					: "Wrote a new version, which replicates to the other "

@@ -90,7 +90,7 @@ static enum err check_owner(struct claim_update *update, const struct object_ref
 		return e;
 	if (is_pod)
 		is_outdated = wants_claim(&set, template, ordinal);
-	else if (!update->before.has_volume && update->create_revision > row.visible_revision)
+	else if (!update->before.volume.size && update->create_revision > row.visible_revision)
 		is_outdated = false;
 	else if (row.live)
 		is_outdated =

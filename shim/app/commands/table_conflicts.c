@@ -20,6 +20,10 @@
 	     .least = 1, .most = INSPECT_LIMIT_MAX)
 #define FROM FLAG("--from", "MARK", "Continue a truncated list at the mark that it printed.")
 #define HELD_ID FLAG("--id", "ID", "On a hub, decide the changes that a site holds under this ID.")
+#define ACCEPT_LOSS \
+	SWITCH("--accept-loss", \
+	       "Write the value even if it unbinds a claim, or replaces a bound claim, a volume" \
+	       " or an object with dependents. Kubernetes may then delete data.")
 #define RULE_SOURCE                                                                                \
 	FLAG("--file", "FILE", "Read the rules from this file.", .kind = FLAG_PATH),               \
 		FLAG("--profile", "twin|shared",                                                   \
@@ -75,7 +79,7 @@ const struct command conflict_commands[] = {
 				    .is_required = true),
 			       FLAG("--field", "FIELD", "Resolve only this field.",
 				    .aliases = "--column", .sent_as = "--column"),
-			       DRY_RUN, FULL, SITE),
+			       ACCEPT_LOSS, DRY_RUN, FULL, SITE),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = ask_server,
 	},
@@ -85,7 +89,7 @@ const struct command conflict_commands[] = {
 		.summary = "Restore a superseded value from the conflict journal",
 		.details = "`kedge conflicts list` and `kedge conflicts show` print the IDs.",
 		.examples = "kedge conflicts restore 1234.0",
-		.flags = FLAGS(DRY_RUN, FULL, SITE),
+		.flags = FLAGS(ACCEPT_LOSS, DRY_RUN, FULL, SITE),
 		.traits = ASKS_SERVER | REPORTS,
 		.run = ask_server,
 	},

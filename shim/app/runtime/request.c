@@ -172,6 +172,7 @@ bool request_parse(const struct request_type *types, char *const *words, int wor
 	struct request_parser parser = {
 		.plain = {"", ""}, .output = "text", .timeout = "30s", .state = "visible"};
 	struct request_flag flags[] = {
+		{"--accept-loss", .is_set = &request->question.accepts_loss},
 		{"--address", .value = &request->addresses},
 		{"--all", .is_set = &request->question.all},
 		{"--cancel", .is_set = &request->cancels},
