@@ -139,11 +139,13 @@ void ask_compare(struct engine_peer *peer, const struct session_compare *compare
 	pace_answered(&peer->transfers.pace, &asking->compared, asking->moved_ms);
 	reconcile = compare_as_asker(asking);
 	e = reconcile_step(&reconcile, compare->body, &asking->next_compare, &done);
+	if (!e && done && asking->lacks_room)
+		e = asking_put_outdated_first(asking);
 	if (e)
 		asking_abort(peer->engine, e);
 	else if (done)
 		compared(asking);
-	else if (fetches_early(asking))
+	else if (!asking->lacks_room && fetches_early(asking))
 		asking_go_on(asking);
 	else
 		asking_say_compare(asking);

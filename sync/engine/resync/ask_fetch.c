@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 static int compare_keys(const void *a, const void *b)
 {
@@ -22,6 +23,40 @@ static void sort_left(struct asking *asking)
 		if (kept == asking->asked || !bytes_equal(asking->keys[i], asking->keys[kept - 1]))
 			asking->keys[kept++] = asking->keys[i];
 	asking->count = kept;
+}
+
+static enum err forget_if_staged(struct asking *asking, size_t at, struct arena *scratch)
+{
+	struct bytes key = asking->keys[at];
+	struct staged_key staged;
+	bool is_staged;
+	enum err e = stage_has(&asking->stage, key, &is_staged);
+
+	if (e || !is_staged)
+		return e;
+	arena_reset(scratch);
+	e = stage_get(&asking->stage, key, scratch, &staged);
+	if (e)
+		return e;
+	claims_fini(&staged.claims);
+	asking->staged_bytes -= MIN(entry_bytes(&staged.entry), asking->staged_bytes);
+	asking->keys[at] = asking->keys[asking->outdated];
+	asking->keys[asking->outdated++] = key;
+	return ERR_OK;
+}
+
+enum err asking_put_outdated_first(struct asking *asking)
+{
+	struct arena scratch;
+	enum err e = ERR_OK;
+
+	assert(!asking->asked);
+	sort_left(asking);
+	arena_init(&scratch, 2 * KEY_ARENA_BYTES);
+	for (size_t i = 0; !e && i < asking->count; i++)
+		e = forget_if_staged(asking, i, &scratch);
+	arena_fini(&scratch);
+	return e;
 }
 
 void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t from_byte)
@@ -47,8 +82,9 @@ void asking_fetch(struct asking *asking)
 {
 	size_t first = asking->asked, count;
 
-	sort_left(asking);
-	count = asking->count - first;
+	if (first >= asking->outdated)
+		sort_left(asking);
+	count = (first < asking->outdated ? asking->outdated : asking->count) - first;
 	if (count > asking->fetch_pace.size)
 		count = asking->fetch_pace.size;
 	asking->fetched = (struct timed_batch){count, engine_now(asking->engine)};

@@ -14,6 +14,7 @@ struct stage_job { /* for one page, or for a part of it */
 	size_t count;
 	struct bytes *values; /* of the records; empty for a key that the peer keeps private */
 	size_t bytes;
+	bool has_values; /* Otherwise it has only deletions, which can free room. */
 	struct peer_record record;
 };
 
@@ -37,6 +38,7 @@ static enum err encode_entry(struct stage_job *job, size_t index, struct arena *
 	if (staged.entry.is_private)
 		return staged.entry.is_deferred ? ERR_MALFORMED : ERR_OK;
 	job->bytes += entry_bytes(&staged.entry);
+	job->has_values |= staged.entry.meta.size > 0;
 	arena_reset(scratch);
 	e = stage_state(&staged.entry, scratch, &state);
 	if (!e)
@@ -66,7 +68,9 @@ static enum err prepare_page(struct job *base)
 	for (size_t i = 0; !e && i < job->count; i++)
 		e = encode_entry(job, i, &scratch);
 	arena_fini(&scratch);
-	return e ? e : stage_check_room(&job->stage, base->peer, asking->staged_bytes + job->bytes);
+	if (e || (asking->done < asking->outdated && !job->has_values))
+		return e;
+	return stage_check_room(&job->stage, base->peer, asking->staged_bytes + job->bytes);
 }
 
 static enum err write_page(struct job *base, struct space_apply *apply)

@@ -121,6 +121,8 @@ enum err asking_reuse(struct asking *asking)
 		asking->is_doubted = false; /* A staged key need not differ from the local one. */
 		e = substitute(&asking->mine->sequence, &reused);
 	}
+	asking->lacks_room =
+		reused.count && !stage_fits(&asking->stage, asking->staged_bytes + PAGE_BYTES_MAX);
 	free(reused.list);
 	return e;
 }

@@ -14,6 +14,11 @@ struct asking {
 	struct suspension suspension;
 	struct stage stage;
 	size_t staged_bytes;
+	/* An earlier attempt has left a stage that may not fit.  The peer may have deleted those
+	 * keys since, so the comparison ends first, and the first `outdated` keys are the staged
+	 * ones. */
+	bool lacks_room;
+	size_t outdated;
 	enum group group;
 	uint64_t session;
 	uint64_t answer; /* the peer's number for it; 0: not opened yet */
@@ -80,6 +85,8 @@ void asking_say_compare(struct asking *asking);
 
 /* ask_fetch.c: requests the next keys. */
 void asking_fetch(struct asking *asking);
+/* Moves the keys that are staged already to the front, and no longer counts their bytes. */
+enum err asking_put_outdated_first(struct asking *asking);
 void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t from_byte);
 /* Counts the page's keys as received. */
 void asking_note_page(struct asking *asking, const struct session_page *page);

@@ -33,6 +33,11 @@ static enum err check_room(struct store *store, int64_t bytes)
 	return store_room_for(store, MIN(bytes, (int64_t)REVEAL_BYTES_MAX) + bytes / 4);
 }
 
+bool stage_fits(const struct stage *stage, size_t bytes)
+{
+	return !check_room(stage->engine->store, (int64_t)bytes);
+}
+
 enum err stage_check_room(const struct stage *stage, struct engine_peer *peer, size_t bytes)
 {
 	int64_t needed = (int64_t)bytes;

@@ -37,6 +37,8 @@ size_t stage_records_max(const struct engine *engine);
 /* Returns NO_SPACE unless the disk and the quota have room for the merge of a stage with that many
  * bytes.  `peer` is NULL while there is no connection. */
 enum err stage_check_room(const struct stage *stage, struct engine_peer *peer, size_t bytes);
+/* The same check, which reports nothing. */
+bool stage_fits(const struct stage *stage, size_t bytes);
 /* After that error, the next attempt waits for room, because each attempt costs traffic.  It waits
  * for a few minutes at most, because the peer may have deleted data. */
 bool stage_waits_for_room(struct engine_peer *peer, enum group group);

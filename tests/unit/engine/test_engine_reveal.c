@@ -326,6 +326,28 @@ static void pass_seconds(int seconds)
 	}
 }
 
+static void test_a_resync_without_room_ends_when_the_peer_has_deleted_the_data(void **state)
+{
+	static char value[400 * KIB];
+
+	(void)state;
+	begin(false, 0, 0);
+	memset(value, 'x', sizeof(value) - 1);
+	for (int i = 1; i < KEYS; i++)
+		rig_put(sender, key_of(i), value);
+	receiver->quota_bytes = 4 * (int64_t)MIB;
+	restart();
+	connect_for(SIZE_MAX);
+	assert_int_equal(receiver->notices[NOTICE_NO_ROOM], 1);
+	for (int i = 1; i < KEYS; i++)
+		rig_delete(sender, key_of(i));
+	rig_put(sender, key_of(0), "small");
+	pass_seconds(400);
+	assert_int_equal(count_shown(), 1);
+	assert_int_equal(rig_count_staged(receiver), 0);
+	rig_free(&rig);
+}
+
 static void test_a_resync_that_keeps_failing_is_repeated_slowly(void **state)
 {
 	enum { REFUSED_PAGE, MALFORMED_PAGE, REFUSED_REVEAL, CAUSES };
@@ -388,6 +410,8 @@ int main(void)
 		cmocka_unit_test(test_a_malformed_state_is_not_staged),
 		cmocka_unit_test(test_the_stage_of_a_replaced_machine_expires),
 		cmocka_unit_test(test_a_resync_leaves_clients_room_in_the_quota),
+		cmocka_unit_test(
+			test_a_resync_without_room_ends_when_the_peer_has_deleted_the_data),
 		cmocka_unit_test(test_a_resync_that_keeps_failing_is_repeated_slowly),
 		cmocka_unit_test(test_a_half_written_reveal_is_repeated_slowly),
 	};
