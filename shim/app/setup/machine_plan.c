@@ -7,6 +7,7 @@
 #include "shim/app/setup/pair_changes.h"
 #include "shim/app/setup/pair_steps.h"
 #include "shim/base/pasted.h"
+#include "shim/base/user_path.h"
 #include "sync/enrol/token.h"
 #include "sync/object/object_json.h"
 
@@ -97,6 +98,16 @@ static bool check_flags(const struct setup *setup, const struct machine_plan *pl
 	return true;
 }
 
+/* Both members of a pair need the same setting. */
+static bool choose_events(const struct setup *setup, struct machine_plan *plan)
+{
+	plan->options.writes_events = setup_enables_events(
+		setup, plan->setup_token
+			       ? json_is_true(json_object_get(plan->setup_token, "events"))
+			       : !user_path_exists(K3S_CONFIG_DROP_IN) && !plan->is_member);
+	return true;
+}
+
 bool machine_plan_make(struct setup *setup, struct machine_plan *plan)
 {
 	if (setup->config.sync_listen[0])
@@ -107,6 +118,7 @@ bool machine_plan_make(struct setup *setup, struct machine_plan *plan)
 	       pair_steps_load(setup, plan) &&
 	       site_options_load(setup, json_object_get(plan->setup_token, "options"),
 				 plan->is_member, &plan->options) &&
+	       choose_events(setup, plan) &&
 	       upgrade_consent_load(setup, plan->setup_token, &plan->upgrades) &&
 	       check_flags(setup, plan) && pair_steps_plan(setup, plan) &&
 	       pair_changes_plan(setup, plan) && k3s_token_choose(setup, plan);

@@ -255,8 +255,9 @@ static bool report_token(struct setup *setup, const struct machine_plan *plan)
 
 	if (small_file_read(PAIR_TOKEN_FILE, pair_token, sizeof(pair_token)) <= 0)
 		return setup_fail("cannot read " PAIR_TOKEN_FILE);
-	fields = json_pack("{sO ss ss ss}", "options", plan->options.json, "pair-token", pair_token,
-			   "k3s-token", plan->k3s_token, "node-name", plan->node_name);
+	fields = json_pack("{sO ss ss ss sb}", "options", plan->options.json, "pair-token",
+			   pair_token, "k3s-token", plan->k3s_token, "node-name", plan->node_name,
+			   "events", setup->config.sync_events || plan->options.writes_events);
 	if (upgrade_consent_add_to_token(&plan->upgrades, fields))
 		text = json_dumps(fields, JSON_COMPACT | JSON_SORT_KEYS);
 	if (text && pasted_encode(&token, SETUP_TOKEN_PREFIX, bytes_of_string(text)))

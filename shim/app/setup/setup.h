@@ -48,6 +48,10 @@ bool setup_begin(struct setup *setup, const struct invocation *call);
 /* Prints the report of a successful run, and returns the exit status. */
 int setup_end(struct setup *setup, bool ok);
 
+/* Whether SETUP_DROP_IN turns on sync-events.  It does for a new server, unless the operator has
+ * set the option, and later runs keep that choice. */
+bool setup_enables_events(const struct setup *setup, bool is_new);
+
 void setup_say(struct setup *setup, enum setup_list list, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 /* Prints the cause and the remedy, and returns false. */

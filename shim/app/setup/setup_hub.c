@@ -75,8 +75,9 @@ static bool describe_listener(struct setup *setup, const char *address, struct m
 		return false;
 	host_port_join(parts.is_bracketed ? "::" : "0.0.0.0", (unsigned)parts.number, listen,
 		       sizeof(listen));
-	managed_file_print(managed_files_add(files, SETUP_DROP_IN, "kedge"), "sync-listen: '%s'\n",
-			   listen);
+	managed_file_print(managed_files_add(files, SETUP_DROP_IN, "kedge"),
+			   "sync-listen: '%s'\n%s", listen,
+			   setup_enables_events(setup, !present[0]) ? "sync-events: true\n" : "");
 	setup_say(setup, SETUP_CHOICES,
 		  "The hub accepts sites on %s. Your firewall must let them reach that port.",
 		  listen);

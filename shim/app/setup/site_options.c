@@ -168,6 +168,8 @@ void site_options_describe(struct setup *setup, const struct site_options *optio
 	if (text && json_object_size(options->json))
 		managed_file_print(saved, "%s\n", text);
 	free(text);
+	if (options->writes_events)
+		managed_file_print(file, "sync-events: true\n");
 	if (options->flash) {
 		managed_file_print(file, "%slight-writes: true\nlight-leases: true\n",
 				   options->virtual_ip ? "pair-" : "");

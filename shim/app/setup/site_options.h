@@ -4,7 +4,7 @@
  * They are a JSON object whose keys are the names of the flags.  SITE_OPTIONS_FILE keeps that
  * object for later runs, and the set-up token carries it to the second machine.  That token is
  * SETUP_TOKEN_PREFIX and, encoded by pasted_encode(), a JSON object with the members "options",
- * "pair-token", "k3s-token" and "node-name".
+ * "pair-token", "k3s-token", "node-name" and "events".
  *
  * Ownership: the strings belong to `json`, which the caller releases.
  * Threads and errors: see setup.h. */
@@ -27,6 +27,7 @@ struct site_options {
 	int metered;
 	int approve_from_hub;
 	int promote_from_hub;
+	bool writes_events; /* not in `json`, because release 0.6.0 refuses unknown options */
 };
 
 /* Starts from the options of a token, or else from those of the last run, and applies the flags. */

@@ -38,6 +38,9 @@ audit-log-maxbackup: {{ int .Values.audit.maxBackups }}
   {{- end }}
   {{- $_ := set $config $option $value }}
 {{- end }}
+{{- if not (hasKey $config "sync-events") }}
+  {{- $_ := set $config "sync-events" true }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata: {{- include "kedge.metadata" (list . "config") | nindent 2 }}
