@@ -240,10 +240,10 @@ static enum err invite(struct site_task *task)
 	if (!e)
 		warn_if_no_hub(&call->location);
 	if (!e && invitation.profile == PROFILE_SHARED)
-		plain_line(
-			stderr,
-			"kedge: warning: the profile shared is deprecated. To deliver "
-			"the same objects to many sites, use twins, and see `kedge help fleet`.");
+		plain_line(stderr,
+			   "kedge: warning: the profile shared is deprecated, and each such site "
+			   "controls all the others. To deliver the same objects to many sites, "
+			   "use twins, and see `kedge help fleet`.");
 	if (token.data)
 		OPENSSL_cleanse(token.data, BUFFER_HEADROOM + token.capacity);
 	buffer_fini(&token);
