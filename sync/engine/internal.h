@@ -130,6 +130,11 @@ struct room_wait { /* of a full resync that does not fit on the disk (stage.h) *
 	int64_t until_ms;
 };
 
+struct greeting { /* what a hub had received when it first answered (edit_merging.h) */
+	struct vector vector;
+	bool was_shown; /* No write that the site lacks was made behind a held change. */
+};
+
 struct engine_peer {
 	struct list node;
 	struct engine *engine;
@@ -157,6 +162,7 @@ struct engine_peer {
 	struct vector backlog[GROUPS]; /* of the time before this link: after_cut.h */
 	const char *after_cut;	       /* why all of it waits; NULL: gates decide key by key */
 	int64_t linked_noted_ms;       /* after_cut.c */
+	struct greeting greeting;
 	struct pull pulls[GROUPS];
 	struct push pushes[GROUPS];
 	struct transfers transfers;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* upkeep.c - what the engine keeps within bounds: steps of the clock, rows held back from the
  * sweep, the journal of closed siblings. */
+#include "sync/engine/peer/edit_merging.h"
 #include "sync/engine/peer/site_rules.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/ledger/held_record.h"
@@ -193,6 +194,8 @@ enum err upkeep_load(struct engine *engine)
 	e = records_scan(&engine->reader, RECORD_JOURNAL, load_entry, engine->stamper);
 	if (!e)
 		e = records_scan(&engine->reader, RECORD_HELD, load_held, engine->stamper);
+	if (!e)
+		e = edit_merging_load(engine);
 	if (!e)
 		e = breaker_load(&engine->breaker, &engine->reader, engine_now(engine),
 				 ledger_wall_ms(&engine->config.ledger));

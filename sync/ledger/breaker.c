@@ -14,6 +14,8 @@
 void breaker_fini(struct breaker *breaker)
 {
 	free(breaker->folders);
+	vector_fini(&breaker->marks[0]);
+	vector_fini(&breaker->marks[1]);
 	*breaker = (struct breaker){0};
 }
 

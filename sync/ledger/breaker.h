@@ -16,6 +16,7 @@
 #ifndef SYNC_LEDGER_BREAKER_H
 #define SYNC_LEDGER_BREAKER_H
 
+#include "sync/causal/vector.h"
 #include "sync/ledger/space.h"
 
 #include <stdint.h>
@@ -29,6 +30,7 @@ struct breaker_folder {
 	int64_t keys;	  /* at the last count */
 	int64_t keys_max; /* the highest count in this period; < 0: not counted yet */
 	int64_t left;	  /* deletes that may pass before the next count */
+	int64_t recent;	  /* of the keys at the first count, those that marks[0] lacks */
 	bool wants_count;
 	bool is_counted; /* `keys` was counted for the operation under way */
 	bool is_open;	 /* All deletes in this folder are held in this period. */
@@ -38,6 +40,11 @@ struct breaker {
 	struct breaker_folder *folders;
 	size_t count;
 	int64_t tracked_ms; /* the time of the last breaker_track() */
+	/* The site's vector at the start of the previous and of the current period of a connection.
+	 * An object is recent if the first vector lacks its creation. */
+	struct vector marks[2];
+	int64_t marked_ms;
+	bool is_marked; /* Clear this to start both periods again. */
 };
 
 struct breaker_bounds {

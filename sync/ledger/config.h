@@ -49,6 +49,11 @@ struct ledger_config {
 	unsigned mistakes; /* tests only: see mistakes.h */
 };
 
+static inline bool ledger_is_site_of_twin(const struct ledger_config *config)
+{
+	return config->twin.size && !config->is_hub;
+}
+
 static inline int64_t ledger_wall_ms(const struct ledger_config *config)
 {
 	return config->wall_ms(config->context);

@@ -16,6 +16,7 @@ static const char *const prefixes[] = {
 	[RECORD_DELIVER] = "deliver/",	 [RECORD_STAGED] = "staged:",
 	[RECORD_NEEDS] = "needs:",	 [RECORD_WITHDRAWN] = "withdrawn:",
 	[RECORD_INTACT] = "intact:",	 [RECORD_STOPPED] = "stopped:",
+	[RECORD_BASE] = "base:",
 };
 
 static void add(struct record_name *name, const void *data, size_t size)

@@ -27,6 +27,10 @@
  *   needs:KEY                   the prerequisites of a guarded deletion (held_record.h)
  *   withdrawn:KEY               protections that have ended here, but not at the peer (withdrawn.h)
  *   stopped:KEY                 a rule change has stopped the replication of the key (show.c)
+ *   base:KEY, hub-context       the ancestor of a spec that the site has edited (spec_base.h)
+ *   written-behind              at a hub: the newest write of a spec with a held change
+ *   merges-nodes                the peer writes Nodes as delete-wins (edit_merging.h)
+ *   deleted-namespaces          those that the twin may still show (deleted_namespaces.h)
  *   former-owners               the owners that objects have lost (former_owners.h)
  *   breaker                     the deletes that peers have brought lately (breaker.h)
  *   site-holds                  at a hub: the site's held changes, and decisions (site_holds.h)
@@ -83,6 +87,7 @@ enum record_kind {
 	RECORD_NEEDS,
 	RECORD_INTACT,
 	RECORD_STOPPED,
+	RECORD_BASE,
 	RECORD_WITHDRAWN
 };
 

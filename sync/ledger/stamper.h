@@ -61,8 +61,10 @@ struct stamper {
 	bool has_identity;     /* else nothing is stamped */
 	bool has_held; /* keys may be held; never unset, for an op that lets one in may be undone */
 	bool staged;   /* some of them until more has come: after_cut.h */
-	atomic_bool has_unread; /* ... until this site's apiserver reads them: reads.h */
-	atomic_bool has_due;	/* objects that were let in are to be deleted: complete.c */
+	atomic_bool peer_merges_nodes; /* sync/engine/peer/edit_merging.h */
+	int64_t spec_written;	       /* No client has written a spec after this (spec_base.h). */
+	atomic_bool has_unread;	       /* ... until this site's apiserver reads them: reads.h */
+	atomic_bool has_due;	       /* objects that were let in are to be deleted: complete.c */
 	_Atomic int64_t written[GROUPS]; /* the newest revision that a client's write was given */
 	_Atomic int64_t twin_written;	 /* the newest revision that twin_writes.h recorded */
 	_Atomic int64_t newest; /* revision of a row of this space, done or undone; or above it */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* stamping.c - the store's stamping hook, which computes the sync metadata of each client write. */
 #include "shim/base/prefetch.h"
+#include "sync/ledger/deleted_namespaces.h"
 #include "sync/ledger/former_owners.h"
 #include "sync/ledger/held_record.h"
 #include "sync/ledger/journal.h"
@@ -10,6 +11,7 @@
 #include "sync/ledger/row_meta.h"
 #include "sync/ledger/service_token.h"
 #include "sync/ledger/siblings.h"
+#include "sync/ledger/spec_base.h"
 #include "sync/ledger/twin_writes.h"
 #include "sync/ledger/unacked.h"
 #include "sync/ledger/unsendable.h"
@@ -176,6 +178,17 @@ static bool ends_hidden_version(const struct stamping *stamping)
 		(stamping->policy.policy.atomic && !state_is_settled(&stamping->known)));
 }
 
+static struct spec_write spec_write_of(const struct stamping *stamping)
+{
+	return (struct spec_write){
+		.row = stamping->row,
+		.subject = &stamping->policy.subject,
+		.objects = {&stamping->old_object, &stamping->object},
+		.states = {&stamping->known, &stamping->new},
+		.is_behind = stamping->held.why.size,
+	};
+}
+
 static enum err write_state(struct stamping *stamping)
 {
 	struct stamper *stamper = stamping->stamper;
@@ -196,6 +209,7 @@ static enum err write_state(struct stamping *stamping)
 	};
 	struct siblings_change change = {
 		.key = row->key, .before = &stamping->known, .after = &stamping->new};
+	const struct spec_write spec_write = spec_write_of(stamping);
 	enum err e = state_write(&write, policy, &stamper->arena, &stamping->new);
 
 	if (!e)
@@ -210,7 +224,7 @@ static enum err write_state(struct stamping *stamping)
 		e = journal_closed(stamper, stamping->apply, &write, row->key, &stamping->new);
 	if (!e)
 		e = siblings_note(stamper, stamping->apply, &change, &stamper->arena);
-	return e;
+	return e ? e : spec_base_note_write(stamper, stamping->apply, &spec_write);
 }
 
 /* The fast path.  Most keys have no conflicting versions and no pending change.  The new metadata
@@ -230,11 +244,13 @@ static enum err write_meta(struct stamping *stamping, struct bytes *ret_meta)
 		.dot = {identity_self(stamper->identity), row->revision},
 		.stamp = stamping->stamp,
 	};
+	const struct spec_write spec_write = spec_write_of(stamping);
 	enum err e = row_meta_decode(row->old_meta, &stamper->arena, &old);
 
 	*ret_meta = bytes_of(NULL, 0);
 	if (e || !old.state.size || old.overlaid || stamper->has_held || row->was_hidden ||
-	    service_token_is_kept(stamper, &stamping->object))
+	    service_token_is_kept(stamper, &stamping->object) ||
+	    spec_base_is_changed(stamper, &spec_write))
 		return e;
 	meta = (struct row_meta){.claims = old.claims, .claim_count = old.claim_count};
 	e = meta_write(&write, &stamping->policy.policy, old.state, &stamper->arena, &meta.state);
@@ -314,6 +330,10 @@ enum err stamper_decide(struct stamper *stamper, struct space_apply *apply,
 	assert(row->revision == space_revision(apply));
 	arena_reset(&stamper->arena);
 	scope_rule_policy(stamper->scope, row->key, row->rule, &stamping.policy);
+	if (atomic_load(&stamper->peer_merges_nodes)) {
+		stamping.policy.policy.update_wins &= !stamping.policy.subject.rule->may_delete_win;
+		stamping.policy.policy.keeps_entries = true;
+	}
 	atomic_store(&stamper->written[stamping.policy.subject.rule->group], row->revision);
 	e = stamper_reserve(stamper, row->revision);
 	if (!e)
@@ -324,6 +344,8 @@ enum err stamper_decide(struct stamper *stamper, struct space_apply *apply,
 		e = note_unacked(&stamping);
 	if (!e)
 		e = note_former_owners(&stamping);
+	if (!e && row->tombstone)
+		e = deleted_namespaces_note(stamper, apply, &stamping.policy.subject.key);
 	*ret_meta = bytes_of(NULL, 0);
 	if (!e && !is_unsendable(&stamping))
 		e = write_meta(&stamping, ret_meta);

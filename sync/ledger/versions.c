@@ -18,7 +18,7 @@ static int rank_winner(const struct policy *policy, const struct facts *facts,
 			      &container_of(policy, struct biased_policy, rule.policy)->winner);
 }
 
-/* Each write of an atomic object writes its type, so the siblings of the type are its versions. */
+/* A write of a whole object writes its type, so the siblings of the type are its versions. */
 static const struct cell *find_versions(const struct birth *birth)
 {
 	for (size_t i = 0; i < birth->count; i++)

@@ -93,12 +93,17 @@ static bool is_main_manager(const struct column_id *id)
 	       (id->part != PART_ENTRY || !id->entry.size || !id->entry.data[id->entry.size - 1]);
 }
 
+bool column_follows_spec(const struct column_id *id)
+{
+	return is_main_manager(id) ||
+	       (is_metadata(id, "annotations") && is(id->entry, LAST_APPLIED_ANNOTATION));
+}
+
 const struct lead *view_lead(const struct view *view, const struct column_id *id)
 {
 	if (view->judge.policy->atomic && view->type.id && !column_is_apart(id) && !is_type(id))
 		return &view->type;
-	if (view->spec.id && (is_main_manager(id) || (is_metadata(id, "annotations") &&
-						      is(id->entry, LAST_APPLIED_ANNOTATION))))
+	if (view->spec.id && column_follows_spec(id))
 		return &view->spec;
 	return NULL;
 }

@@ -74,6 +74,8 @@ int lead_compare(const struct view *view, const struct lead *lead, const struct 
 /* Leaves one controller among owners that several writes named. */
 enum err view_settle_owners(struct view *view);
 
+/* Whether the column is hidden if it was written together with a spec that loses. */
+bool column_follows_spec(const struct column_id *id);
 /* An object's deletion and its finalizers are never undone by the choice of another column. */
 bool column_is_apart(const struct column_id *id);
 

@@ -18,7 +18,7 @@
  *   the spec leads the managers of the object itself in managedFields (those of a subresource
  *   claim nothing in it) and kubectl's last-applied-configuration: both speak of one spec.
  *   Under an atomic policy the type leads all but deletionTimestamp, grace period and finalizers:
- *   each write wrote every column, so all that is shown is of one write.
+ *   a write of the type wrote every column, so nothing of a losing one is shown.
  * Of owners with controller: true that several writes made one is shown, that of the shown spec.
  *
  * "Written together" is read from the dots, and no more can be read from them: whether the shown
@@ -52,6 +52,12 @@ struct policy {
 	int (*rank_birth)(const struct policy *policy, const struct birth *birth);
 	bool update_wins; /* for writes: see state.h */
 	bool atomic;	  /* all columns from one write; a write writes all of them */
+	/* With `atomic`: only a write that changes the owners, or that finds several whole
+	 * versions, writes all columns.  Other writes merge column by column. */
+	bool writes_fields;
+	/* The peer writes fields too, so a change of the owners need not write labels and
+	 * annotations.  Writing them would restore one that the peer has removed. */
+	bool keeps_entries;
 };
 
 struct visible {

@@ -40,11 +40,55 @@ static const struct cell *kept_cell(struct writing *writing, const struct birth 
 	return cell;
 }
 
-enum extent { EXTENT_CHANGED, EXTENT_ATOMIC, EXTENT_EVERYTHING };
+enum extent { EXTENT_CHANGED, EXTENT_SPEC, EXTENT_OWNERS, EXTENT_ATOMIC, EXTENT_EVERYTHING };
 
 static bool may_keep(enum extent extent, const struct column_id *id)
 {
-	return extent == EXTENT_CHANGED || (extent == EXTENT_ATOMIC && column_is_apart(id));
+	if (extent == EXTENT_CHANGED || extent == EXTENT_EVERYTHING)
+		return extent == EXTENT_CHANGED;
+	if (extent == EXTENT_ATOMIC || column_follows_spec(id))
+		return column_is_apart(id);
+	return extent == EXTENT_SPEC || column_is_apart(id) || is_metadata(id, "labels") ||
+	       is_metadata(id, "annotations");
+}
+
+static bool has_columns_of(const struct object *object, const struct object *other,
+			   const char *field, const char *sub)
+{
+	for (size_t i = 0; i < other->count; i++) {
+		const struct column *column = &other->columns[i];
+
+		if (is(column->id.field, field) && is(column->id.sub, sub) &&
+		    !object_has(object, &column->id, column->bytes))
+			return false;
+	}
+	return true;
+}
+
+static bool has_versions(const struct birth *birth)
+{
+	for (size_t i = 0; i < birth->count; i++)
+		if (birth->cells[i].id.part == PART_TYPE && birth->cells[i].count > 1)
+			return true;
+	return false;
+}
+
+/* A peer may write all columns.  That would restore an owner which a write of single columns has
+ * removed, and the garbage collector could then delete the object.  If the peer's spec loses, so do
+ * the columns that follow it, so a new spec brings its own. */
+static enum extent extent_of(const struct writing *writing, const struct policy *policy,
+			     const struct birth *birth)
+{
+	const struct object *old = &writing->old, *new = &writing->new;
+
+	if (!policy->atomic)
+		return EXTENT_CHANGED;
+	if (!policy->writes_fields || has_versions(birth))
+		return EXTENT_ATOMIC;
+	if (!has_columns_of(old, new, "metadata", "ownerReferences") ||
+	    !has_columns_of(new, old, "metadata", "ownerReferences"))
+		return policy->keeps_entries ? EXTENT_OWNERS : EXTENT_ATOMIC;
+	return has_columns_of(old, new, "spec", "") ? EXTENT_CHANGED : EXTENT_SPEC;
 }
 
 static bool is_closed(const struct write_closes *closes, const struct column_id *id)
@@ -114,7 +158,7 @@ enum err state_write(const struct write *write, const struct policy *policy, str
 	    (write->closes && write->closes->birth) ||
 	    !bytes_equal(writing.old.uid, writing.new.uid))
 		return state_create(&writing.new, &write->dot, write->stamp, arena, ret_state);
-	e = update(&writing, birth, policy->atomic ? EXTENT_ATOMIC : EXTENT_CHANGED, ret_state);
+	e = update(&writing, birth, extent_of(&writing, policy, birth), ret_state);
 	if (!e && !writing.plain)
 		e = shows(&writing, policy, ret_state, &shown);
 	if (!e && !shown)

@@ -82,6 +82,8 @@ struct hello {
 	bool rolls_back; /* The sender has a rollback to write, and says hello again after it. */
 	/* With commas between them: those that a hub advertises, or all that a site knows. */
 	struct bytes hub_addresses;
+	bool merges_nodes; /* This field and the next are described in peer/edit_merging.h. */
+	int64_t written_behind;
 };
 
 #endif

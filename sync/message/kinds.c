@@ -113,6 +113,8 @@ static const struct message_field hello[] = {
 	[43] = PART(BYTES, hello, local_rules),
 	[44] = PART(BOOL, hello, rolls_back),
 	[45] = PART(BYTES, hello, hub_addresses),
+	[46] = PART(BOOL, hello, merges_nodes),
+	[47] = PART(REVISION, hello, written_behind),
 };
 
 /* --- entries ---------------------------------------------------------------------------------- */

@@ -196,6 +196,8 @@ static bool add_built_in(struct rules *rules, const struct built_in_row *row)
 					   .identity = row->identity,
 					   .guarded = row->guarded,
 					   .atomic = row->atomic,
+					   .may_delete_win = row->may_delete_win,
+					   .writes_fields = row->writes_fields,
 					   .coalesce_s = row->coalesce_s,
 					   .why = bytes_of_string(row->why)}};
 	const char *problem;

@@ -77,17 +77,21 @@ static bool put_said(struct buffer *buffer, const struct rules_namespace *said)
 
 static bool put_merging(struct buffer *buffer, const struct rule *rule)
 {
-	bool ok =
-		put_line(buffer, "existence", bytes_of_string(existence_texts[rule->existence])) &&
-		put_line(buffer, "group", bytes_of_string(rules_group_words[rule->group])) &&
-		put_line(buffer, "home", bytes_of_string(home_texts[rule->home])) &&
-		put_line(buffer, "identity", bytes_of_string(rules_winner_texts[rule->identity]));
+	const char *existence = rule->may_delete_win
+					? "delete-wins, or update-wins with a peer before 0.7.0"
+					: existence_texts[rule->existence];
+	const char *atomic = rule->writes_fields
+				     ? "only a write that changes the owners writes all fields"
+				     : "fields of concurrent writes are never merged";
+	bool ok = put_line(buffer, "existence", bytes_of_string(existence)) &&
+		  put_line(buffer, "group", bytes_of_string(rules_group_words[rule->group])) &&
+		  put_line(buffer, "home", bytes_of_string(home_texts[rule->home])) &&
+		  put_line(buffer, "identity", bytes_of_string(rules_winner_texts[rule->identity]));
 
 	for (size_t i = 0; ok && i < rule->column_count; i++)
 		ok = put_column(buffer, &rule->columns[i]);
 	if (rule->atomic)
-		ok = ok && put_line(buffer, "atomic",
-				    BYTES_LITERAL("fields of concurrent writes are never merged"));
+		ok = ok && put_line(buffer, "atomic", bytes_of_string(atomic));
 	if (rule->guarded)
 		ok = ok && put_line(buffer, "guarded",
 				    BYTES_LITERAL("a deletion also deletes the contained objects, "

@@ -124,6 +124,8 @@ static bool read_row(struct reader *reader, yaml_node_t *node, struct row_draft 
 
 	inherit(reader, draft, node);
 	draft->rule.is_guard_stated |= file_value(reader, node, "guarded") != NULL;
+	draft->rule.may_delete_win &= !file_value(reader, node, "existence");
+	draft->rule.writes_fields &= !file_value(reader, node, "atomic");
 	if (!file_settings(reader, node, SETTINGS("a rule", row_list), draft))
 		return false;
 	return draft_finish(draft, reader->rules, &problem) ||

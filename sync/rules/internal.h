@@ -74,6 +74,8 @@ struct built_in_row {
 	enum rules_winner identity;
 	bool guarded;
 	bool atomic;
+	bool may_delete_win;
+	bool writes_fields;
 	unsigned coalesce_s;
 };
 

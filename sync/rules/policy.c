@@ -408,5 +408,6 @@ void rules_policy(const struct rules_subject *subject, struct policy *ret_policy
 		.rank_birth = rank_birth,
 		.update_wins = subject->rule->existence == EXISTENCE_UPDATE_WINS,
 		.atomic = subject->rule->atomic,
+		.writes_fields = subject->rule->writes_fields,
 	};
 }

@@ -70,7 +70,11 @@ struct rule {
 	bool guarded;		    /* deletes take much along: count them against the breaker */
 	bool is_guard_stated;	    /* The rule file sets `guarded`. */
 	bool atomic;		    /* columns are never mixed: all from one write */
-	unsigned coalesce_s;	    /* travels no more often than this; 0: at once */
+	/* These two change only what a server writes, so they are not part of the hash.  The rule
+	 * file turns them off by stating `existence` or `atomic`. */
+	bool may_delete_win;		   /* Writes are delete-wins if the peer's are too. */
+	bool writes_fields;		   /* See struct policy. */
+	unsigned coalesce_s;		   /* travels no more often than this; 0: at once */
 	const struct rule_column *columns; /* nearer ones first; the last is for all others */
 	size_t column_count;
 	const struct bytes *except_types; /* values of `type` that never travel (Secrets) */

@@ -96,11 +96,13 @@ const struct built_in_row rules_twin_rows[] = {
 	{.pattern = "minions",
 	 .flow = FLOW_BOTH,
 	 .existence = EXISTENCE_UPDATE_WINS,
+	 .may_delete_win = true,
 	 .home = HOME_NODE,
 	 .identity = WINNER_SITE,
 	 .winners = "status=site *=creator",
-	 .why = "A Node whose kubelet still reports is kept, even if it was deleted while the site "
-		"was disconnected. Taints are merged individually."},
+	 .why = "Taints are merged individually. If a Node that is Ready was deleted while the "
+		"site "
+		"was disconnected, the deletion needs approval."},
 	{.pattern = "pods",
 	 .flow = FLOW_BOTH,
 	 .home = HOME_POD,
@@ -118,7 +120,8 @@ const struct built_in_row rules_twin_rows[] = {
 	 .identity = WINNER_SITE,
 	 .winners = "*=site",
 	 .atomic = true,
-	 .why = "A binding involves two objects, so fields of concurrent writes are never merged."},
+	 .writes_fields = true,
+	 .why = "The site binds claims, so its spec and status win."},
 	{.pattern = "volumeattachments",
 	 .flow = FLOW_BOTH,
 	 .identity = WINNER_SITE,

@@ -30,6 +30,24 @@ enum err merge_note(struct merge *merge, enum notice_kind kind, struct bytes key
 	return ERR_OK;
 }
 
+void merge_receive_stamps(struct merge *merge, const struct state *theirs)
+{
+	struct stamper *stamper = merge->engine->stamper;
+	hlc_stamp newest = 0;
+	int64_t wall_ms = ledger_wall_ms(&stamper->config);
+
+	for (size_t i = 0; i < theirs->count; i++)
+		for (size_t j = 0; j < theirs->births[i].count; j++) {
+			const struct cell *cell = &theirs->births[i].cells[j];
+
+			for (size_t k = 0; k < cell->count; k++)
+				if (cell->siblings[k].stamp > newest)
+					newest = cell->siblings[k].stamp;
+		}
+	if (newest && hlc_receive(&stamper->hlc, wall_ms, newest) == HLC_AHEAD)
+		merge->counts.clocks_ahead++;
+}
+
 void merge_fini(struct merge *merge)
 {
 	vector_fini(&merge->local);

@@ -16,6 +16,7 @@ struct merge_counts {
 	unsigned wildcards;
 	unsigned clocks_ahead;
 	unsigned overflows;  /* keys whose row differs from what the sender has: overflow.h */
+	unsigned own_writes; /* the same because of spec_merge.h */
 	unsigned mismatches; /* that have got a record: mismatch.h */
 	unsigned private;    /* entries that one of the two sites keeps to itself */
 };
@@ -74,6 +75,8 @@ enum err merge_begin(struct merge *merge, struct space_apply *apply);
 enum err merge_entry(struct merge *merge, const struct entry *entry);
 /* Records what became of a key, and why.  The key must outlive the job. */
 enum err merge_note(struct merge *merge, enum notice_kind kind, struct bytes key, struct bytes why);
+/* Advances the hybrid clock past the stamps of a received state. */
+void merge_receive_stamps(struct merge *merge, const struct state *theirs);
 void merge_fini(struct merge *merge);
 
 /* complete.c: whether a deletion that is due is this site's to complete: the object's home

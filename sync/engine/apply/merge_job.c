@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/apply/merge_job.h"
 
+#include "sync/engine/apply/merge_end.h"
 #include "sync/engine/gate/after_cut.h"
 #include "sync/engine/gate/ignore.h"
 #include "sync/engine/resync/asking.h"
@@ -53,6 +54,8 @@ static enum err run_merge(struct job *base, struct space_apply *apply)
 	if (!e)
 		e = run_entries(job);
 	if (!e)
+		e = merge_end(merge, !job->is_part);
+	if (!e)
 		e = clock_put_step(apply, merge->group, &job->step);
 	if (!e && job->gains_claims)
 		e = claims_put(apply, &job->known);
@@ -69,6 +72,7 @@ static void forget(struct merge_job *job)
 	vector_fini(&job->step.delta);
 	claims_fini(&job->known);
 	vector_fini(&job->gating.backlog);
+	vector_fini(&job->gating.greeting.vector);
 }
 
 void merge_job_reset(struct job *base)
@@ -153,6 +157,10 @@ enum err merge_job_prepare_entries(struct merge_job *job)
 	enum err e = collect_claims(job);
 
 	assert(!merge->engine->running); /* The vector and the claims cover all earlier jobs. */
+	if (!e && count && job->job.peer) {
+		job->gating.greeting.was_shown = job->job.peer->greeting.was_shown;
+		e = vector_copy(&job->job.peer->greeting.vector, &job->gating.greeting.vector);
+	}
 	if (e)
 		return e;
 	job->gating.is_oversized = job->job.was_too_large && count == 1;

@@ -3,7 +3,7 @@
 
 #include "sync/engine/apply/merge_mistakes.h"
 #include "sync/engine/apply/overflow.h"
-#include "sync/engine/gate/gate.h"
+#include "sync/engine/apply/spec_merge.h"
 #include "sync/engine/incarnation/resent.h"
 #include "sync/engine/recovery/lost_value.h"
 #include "sync/engine/recovery/recovery.h"
@@ -22,6 +22,7 @@ struct one {
 	struct apply_row row;
 	struct row_meta old_meta;
 	struct state old;
+	struct state theirs;
 	struct bytes value; /* of the entry, whole */
 	struct state merged;
 	struct context here; /* what this site has taken in of the key */
@@ -33,6 +34,7 @@ struct one {
 	bool is_skipped;     /* The key keeps its placeholder, or is a mismatch. */
 	struct dot *unknown; /* touches that this site had not heard of */
 	size_t unknown_count;
+	bool has_own_write; /* Its dot follows the unknown ones (spec_merge.h). */
 	bool changed;
 	bool is_shed;	  /* versions were set aside: overflow.h */
 	bool claims_more; /* than the row has, and the vector covers */
@@ -163,24 +165,6 @@ static enum err note_touches(struct one *one)
 	return ERR_OK;
 }
 
-static void hear_stamps(struct merge *merge, const struct state *theirs)
-{
-	struct stamper *stamper = merge->engine->stamper;
-	hlc_stamp newest = 0;
-	int64_t wall_ms = ledger_wall_ms(&stamper->config);
-
-	for (size_t i = 0; i < theirs->count; i++)
-		for (size_t j = 0; j < theirs->births[i].count; j++) {
-			const struct cell *cell = &theirs->births[i].cells[j];
-
-			for (size_t k = 0; k < cell->count; k++)
-				if (cell->siblings[k].stamp > newest)
-					newest = cell->siblings[k].stamp;
-		}
-	if (newest && hlc_receive(&stamper->hlc, wall_ms, newest) == HLC_AHEAD)
-		merge->counts.clocks_ahead++;
-}
-
 /* What a delete takes along that its writer had not seen is kept: of our state where theirs ended
  * it, and of theirs where ours did, for whoever hears of the other first tells it as seen. */
 static enum err note_ended(struct one *one, const struct state *theirs)
@@ -212,26 +196,26 @@ static enum err merge_states(struct one *one)
 {
 	struct merge *merge = one->merge;
 	struct key_policy policy;
-	struct state theirs;
+	struct state *theirs = &one->theirs;
 	const struct mismatch_key key = {
-		one->entry, &one->row,	 {&one->old, &one->here}, {&theirs, &one->there},
+		one->entry, &one->row,	 {&one->old, &one->here}, {theirs, &one->there},
 		&one->here, &one->merged};
-	enum err e = read_states(one, &theirs);
+	enum err e = read_states(one, theirs);
 
 	if (!e)
-		e = find_contexts(one, &theirs);
+		e = find_contexts(one, theirs);
 	if (!e && !one->is_skipped)
 		e = mismatch_merge(merge, &key, &one->is_skipped);
 	if (e || one->is_skipped)
 		return e;
 	e = note_touches(one);
 	if (!e)
-		e = note_ended(one, &theirs);
+		e = note_ended(one, theirs);
 	if (!e && !one->is_recovered)
 		e = resent_note_merge(merge, one->entry->key, &one->here, &one->old, &one->merged);
 	if (e)
 		return e;
-	hear_stamps(merge, &theirs);
+	merge_receive_stamps(merge, theirs);
 	scope_policy(merge->engine->stamper->scope, one->entry->key, &policy);
 	if (mistake(&merge->engine->config.ledger, MISTAKE_DISCARD))
 		e = mistake_discard(&one->merged, &policy.policy, &merge->arena);
@@ -307,7 +291,7 @@ static enum err put_row(struct one *one, const struct shown *shown, bool visible
 		.wildcard = is_wildcard(one),
 		.overlaid = one->held.why.size ? one->old_meta.overlaid : one->has_token,
 		.touches = one->unknown,
-		.touch_count = one->unknown_count,
+		.touch_count = one->unknown_count + one->has_own_write,
 	};
 	enum err e = row_claims(one, &meta);
 
@@ -420,6 +404,19 @@ static enum err note_siblings(struct one *one)
 		       : merge_note(merge, NOTICE_SIBLINGS, change.key, bytes_of(NULL, 0));
 }
 
+static enum err decide(struct one *one, const struct passing *passing)
+{
+	struct spec_merge spec = {one->merge,  passing,	     {&one->theirs, &one->there},
+				  one->merged, one->visible, .dot.revision = 0};
+	enum err e = spec_merge_decide(&spec, &one->held);
+
+	one->merged = spec.state;
+	one->visible = spec.visible;
+	one->unknown[one->unknown_count] = spec.dot;
+	one->has_own_write = spec.dot.revision;
+	return e;
+}
+
 static enum err merge_one(struct one *one)
 {
 	struct merge *merge = one->merge;
@@ -439,7 +436,7 @@ static enum err merge_one(struct one *one)
 	passing.unknown = one->unknown;
 	passing.unknown_count = one->unknown_count;
 	e = one->is_recovered ? recovery_decide(merge, &passing, &one->held)
-			      : gate_decide(merge, &passing, &one->held);
+			      : decide(one, &passing);
 	if (!e)
 		e = write_row(one);
 	if (!e)

@@ -197,3 +197,8 @@ enum err show_dependent(struct engine *engine, struct open_key *open)
 {
 	return show(engine, open, true, true);
 }
+
+enum err show_reviewed(struct engine *engine, struct open_key *open)
+{
+	return show(engine, open, true, false);
+}

@@ -3,6 +3,7 @@
 
 #include "shim/base/grow.h"
 #include "shim/base/slice.h"
+#include "sync/engine/gate/contents.h"
 #include "sync/engine/gate/gate.h"
 #include "sync/rules/gates.h"
 
@@ -37,7 +38,7 @@ enum err hub_authority_note_ungated(const struct gates *gates, struct held_recor
 }
 
 /* A record without either note is older than the gate, or than this release. */
-static bool is_gated(const struct gates *gates, const struct held_record *held)
+bool hub_authority_is_gated(const struct gates *gates, const struct held_record *held)
 {
 	return gates->on_reconnect == RECONNECT_AUTO ? ends_with(held->why, GATED)
 						     : !ends_with(held->why, UNGATED);
@@ -62,7 +63,7 @@ bool hub_authority_covers(const struct engine *engine, struct bytes key,
 	const struct rule *guard;
 	struct rules_key parts;
 
-	if (!gates || !hub_authority_has_cause(held) || is_gated(gates, held))
+	if (!gates || !hub_authority_has_cause(held) || hub_authority_is_gated(gates, held))
 		return false;
 	parts = scope_key(engine->stamper->scope, key);
 	guard = rules_find(config->rules, held->with.size ? held->with : key);
@@ -100,7 +101,8 @@ enum err hub_authority_covers_contents(struct engine *engine, struct bytes key, 
 	const struct gates *gates = engine->config.ledger.gates;
 	struct rules_key parts = scope_key(engine->stamper->scope, key);
 	struct rules_key contents = {.namespace = parts.namespace};
-	int64_t secrets = 0, objects = 0;
+	struct container_contents objects = {.arena = arena};
+	int64_t secrets = 0;
 	enum err e = ERR_OK;
 
 	if (!contents.namespace.size)
@@ -108,9 +110,9 @@ enum err hub_authority_covers_contents(struct engine *engine, struct bytes key, 
 	else if (gates->secrets != SECRETS_SYNC)
 		e = count_secrets(engine, contents.namespace, arena, &secrets);
 	if (!e && gates->states_deletes)
-		e = gate_count_contents(engine, key, arena, &objects);
+		e = contents_count(engine, key, &objects);
 	if (!e)
-		*ret_covers = !secrets && objects <= gates->breaker_deletes &&
+		*ret_covers = !secrets && objects.count <= gates->breaker_deletes &&
 			      gates_allow_all(gates, &contents);
 	return e;
 }

@@ -30,5 +30,7 @@ bool hub_authority_covers(const struct engine *engine, struct bytes key,
 /* The same for the objects in a namespace, or of a definition. */
 enum err hub_authority_covers_contents(struct engine *engine, struct bytes key, struct arena *arena,
 				       bool *ret_covers);
+/* Whether a gate or another check may also hold a change that has such a cause. */
+bool hub_authority_is_gated(const struct gates *gates, const struct held_record *held);
 
 #endif

@@ -158,6 +158,13 @@ static enum err find_holds(struct engine_peer *peer, const struct hello *hello, 
 	return e;
 }
 
+/* A site with a twin always holds the deletion of a Ready Node from an outage. */
+static bool needs_backlog(const struct engine *engine)
+{
+	return engine->config.ledger.gates->on_reconnect != RECONNECT_AUTO ||
+	       ledger_is_site_of_twin(&engine->config.ledger);
+}
+
 enum err after_cut_begin(struct engine_peer *peer, const struct hello *hello, uint32_t known)
 {
 	const struct gates *gates = peer->engine->config.ledger.gates;
@@ -165,7 +172,8 @@ enum err after_cut_begin(struct engine_peer *peer, const struct hello *hello, ui
 	enum err e = ERR_OK;
 
 	forget(peer);
-	if (!gates || (!peer->engine->holds && (gates->on_reconnect == RECONNECT_AUTO || !known)))
+	peer->engine->breaker.is_marked = false;
+	if (!gates || (!peer->engine->holds && (!needs_backlog(peer->engine) || !known)))
 		return ERR_OK;
 	for (int group = 0; !e && group < GROUPS; group++)
 		e = engine_gain(peer->engine, group, &hello->vectors[group], &peer->backlog[group]);

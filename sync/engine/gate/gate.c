@@ -8,6 +8,7 @@
 
 #include "shim/base/grow.h"
 #include "shim/base/slice.h"
+#include "sync/engine/gate/contents.h"
 #include "sync/engine/gate/held_index.h"
 #include "sync/rules/gates.h"
 #include "sync/rules/site_secrets.h"
@@ -48,44 +49,6 @@ enum err gate_count_folder(struct engine *engine, struct bytes folder, struct ar
 	return space_count(&engine->reader, folder, bytes_of(end, folder.size), arena, ret_count);
 }
 
-/* example.com/widgets/ for the definition widgets.example.com */
-static enum err count_instances(struct preparing *preparing, struct bytes registry,
-				struct bytes name, int64_t *ret_count)
-{
-	const uint8_t *dot = name.size ? memchr(name.data, '.', name.size) : NULL;
-	size_t plural = dot ? (size_t)(dot - name.data) : 0;
-	struct bytes folder;
-
-	if (!plural)
-		return ERR_OK;
-	if (!join_in_arena(preparing->arena,
-			   (struct bytes[]){registry, bytes_of(dot + 1, name.size - plural - 1),
-					    BYTES_LITERAL("/"), bytes_of(name.data, plural),
-					    BYTES_LITERAL("/")},
-			   5, &folder))
-		return fault(ERR_NOMEM, "a key prefix");
-	return gate_count_folder(preparing->engine, folder, preparing->arena, ret_count);
-}
-
-/* Every namespace gets these without anybody's doing. */
-static enum err count_made(struct preparing *preparing, struct bytes folder, struct bytes resource,
-			   int64_t *ret_count)
-{
-	struct bytes name = bytes_equal(resource, BYTES_LITERAL("serviceaccounts"))
-				    ? BYTES_LITERAL("default")
-			    : bytes_equal(resource, BYTES_LITERAL("configmaps"))
-				    ? BYTES_LITERAL("kube-root-ca.crt")
-				    : bytes_of(NULL, 0);
-	struct bytes key, end;
-
-	if (!name.size)
-		return ERR_OK;
-	if (!join_in_arena(preparing->arena, (struct bytes[]){folder, name}, 2, &key) ||
-	    !join_in_arena(preparing->arena, (struct bytes[]){key, BYTES_LITERAL("\0")}, 2, &end))
-		return fault(ERR_NOMEM, "a key");
-	return space_count(&preparing->engine->reader, key, end, preparing->arena, ret_count);
-}
-
 enum err gate_next_resource(struct engine *engine, struct bytes *from, struct arena *arena,
 			    struct rules_subject *ret_subject, bool *ret_found)
 {
@@ -107,50 +70,6 @@ enum err gate_next_resource(struct engine *engine, struct bytes *from, struct ar
 	return fits ? ERR_OK : fault(ERR_NOMEM, "a key");
 }
 
-/* From resource to resource, and of each those of the namespace. */
-static enum err count_namespace(struct preparing *preparing, struct bytes registry,
-				struct bytes name, int64_t *ret_count)
-{
-	struct bytes from = registry, folder;
-	bool found = true;
-	enum err e = ERR_OK;
-
-	while (!e && found) {
-		struct rules_subject subject;
-		int64_t count = 0, made = 0;
-
-		e = gate_next_resource(preparing->engine, &from, preparing->arena, &subject,
-				       &found);
-		if (e || !found)
-			break;
-		if (!join_in_arena(preparing->arena,
-				   (struct bytes[]){registry, subject.key.resource,
-						    BYTES_LITERAL("/"), name, BYTES_LITERAL("/")},
-				   5, &folder))
-			return fault(ERR_NOMEM, "a key prefix");
-		if (subject.rule->group != GROUP_EVENTS)
-			e = gate_count_folder(preparing->engine, folder, preparing->arena, &count);
-		if (!e)
-			e = count_made(preparing, folder, subject.key.resource, &made);
-		*ret_count += count - made;
-	}
-	return e;
-}
-
-enum err gate_count_contents(struct engine *engine, struct bytes key, struct arena *arena,
-			     int64_t *ret_count)
-{
-	struct preparing preparing = {.engine = engine, .arena = arena};
-	const struct scope *scope = engine->stamper->scope;
-	struct bytes registry = rules_registry(scope->view.rules);
-	struct rules_key parts = scope_key(scope, key);
-
-	*ret_count = 0;
-	return slice_is(parts.resource, "namespaces")
-		       ? count_namespace(&preparing, registry, parts.name, ret_count)
-		       : count_instances(&preparing, registry, parts.name, ret_count);
-}
-
 /* --- what takes others along ------------------------------------------------------------------ */
 
 static enum err look_at_guarded(struct preparing *preparing, const struct entry *entry)
@@ -158,14 +77,15 @@ static enum err look_at_guarded(struct preparing *preparing, const struct entry 
 	struct engine *engine = preparing->engine;
 	struct gating *gating = preparing->gating;
 	struct apply_row row;
-	int64_t inside = 0;
+	struct container_contents contents = {.arena = preparing->arena};
 	enum err e = gate_read_row(engine, entry->key, preparing->arena, &row);
 
 	if (e || !row.live)
 		return e;
-	e = gate_count_contents(engine, entry->key, preparing->arena, &inside);
-	if (!e && inside)
-		gating->guarded[gating->guarded_count++] = (struct guarded_key){entry->key, inside};
+	e = contents_count(engine, entry->key, &contents);
+	if (!e && contents.count)
+		gating->guarded[gating->guarded_count++] =
+			(struct guarded_key){entry->key, contents.count, contents.examples};
 	return e;
 }
 
@@ -265,7 +185,8 @@ enum err gate_prepare(struct gating *gating, struct engine *engine, struct entry
 		return e;
 	gating->now_ms = engine_now(engine);
 	gating->wall_ms = ledger_wall_ms(&engine->config.ledger);
-	if (gating->run->reruns)
+	e = gate_mark_for_breaker(engine);
+	if (!e && gating->run->reruns)
 		e = gate_count_for_breaker(engine, entries, count);
 	if (!e)
 		e = find_bootstrap(&preparing, entries, count);

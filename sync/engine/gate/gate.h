@@ -41,12 +41,16 @@
 #include "sync/ledger/held_record.h"
 #include "sync/merge/effect.h"
 
+/* The reason of a deletion that exceeds `deletes` and `percent`.  It is stored and recognized. */
+#define BREAKER_MARK "mass-deletion breaker"
+
 /* --- on the engine's thread ------------------------------------------------------------------- */
 
 /* A key of the message whose deletion would take others along. */
 struct guarded_key {
 	struct bytes key;
-	int64_t inside; /* live objects here */
+	int64_t inside; /* This field and the next are from a struct container_contents. */
+	struct bytes examples;
 };
 
 /* What the writer finds out during one run of a merge. */
@@ -63,6 +67,7 @@ struct gating {
 	bool from_hub;
 	struct vector backlog; /* what the peer had when it linked, and this site has not yet */
 	const char *after_cut; /* why all of that waits; NULL: gates decide key by key */
+	struct greeting greeting;
 	int64_t now_ms;
 	int64_t wall_ms;
 	struct gate_run *run;
@@ -80,6 +85,11 @@ enum err gate_prepare(struct gating *gating, struct engine *engine, struct entry
 
 /* gate_breaker.c: counts the folders that the previous run of the merge asked for. */
 enum err gate_count_for_breaker(struct engine *engine, const struct entry *entries, size_t count);
+/* Keeps the vectors by which the breaker recognizes recent objects up to date. */
+enum err gate_mark_for_breaker(struct engine *engine);
+/* Whether a folder has gained enough objects in this period to allow its held deletions. */
+enum err gate_breaker_is_offset(struct engine *engine, struct bytes name, int64_t deletions,
+				bool *ret_is);
 /* Returns how many objects of the key's folder the breaker lets a hub delete at once. */
 enum err gate_breaker_allowance(struct engine *engine, struct bytes key, int64_t *ret_deletes);
 /* Returns NULL unless deleting the key would delete other objects.  Also on the writer. */
@@ -97,9 +107,6 @@ enum err gate_count_folder(struct engine *engine, struct bytes folder, struct ar
  * registry prefix. */
 enum err gate_next_resource(struct engine *engine, struct bytes *from, struct arena *arena,
 			    struct rules_subject *ret_subject, bool *ret_found);
-/* Counts the objects that the deletion of a namespace or of a definition would delete too. */
-enum err gate_count_contents(struct engine *engine, struct bytes key, struct arena *arena,
-			     int64_t *ret_count);
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 
@@ -118,6 +125,9 @@ struct passing {
 enum err gate_decide(struct merge *merge, const struct passing *passing,
 		     struct held_record *ret_held);
 
+/* Whether no gate holds the key or would hold this change, which must not be a deletion. */
+enum err gate_would_pass(struct merge *merge, const struct passing *passing, bool *ret_passes);
+
 /* Call this after the last entry.  OVERTAKEN: the gates have learned something that may affect
  * earlier entries, so the merge must be undone, prepared and run again, at most five times. */
 enum err gate_conclude(struct merge *merge);
@@ -134,6 +144,10 @@ enum err gate_check_guards(struct merge *merge, const struct passing *passing,
 enum err gate_check_return(struct merge *merge, const struct passing *passing,
 			   enum deletion_step step, struct held_record *held);
 
+/* gate_breaker.c: holds the deletion of a Node that is Ready.  The twin has not seen its status
+ * during an outage, and a running kubelet does not register again. */
+enum err gate_check_node(struct merge *merge, const struct passing *passing,
+			 struct held_record *held);
 /* gate_breaker.c: counts a change that begins a deletion, or holds it. */
 enum err gate_check_breaker(struct merge *merge, const struct passing *passing,
 			    struct held_record *held);
@@ -150,6 +164,9 @@ enum err show_key(struct engine *engine, struct open_key *open, bool asked);
 
 /* The same with `asked`, for a dependent change whose prerequisites are met. */
 enum err show_dependent(struct engine *engine, struct open_key *open);
+
+/* The same with `asked`, for a deletion that the review releases.  The breaker keeps its count. */
+enum err show_reviewed(struct engine *engine, struct open_key *open);
 
 /* Whether a key goes on being held when all is shown anew: it waits for a person, others may not
  * write it, or it came against the direction in which the rules still let it travel alone. */

@@ -8,21 +8,45 @@
  * A site has few Nodes, PersistentVolumes and ClusterRoleBindings, so the breaker's usual minimum
  * would let a hub delete all of them.  These kinds have a lower limit, and the last Node has one of
  * its own.  When one merge exceeds such a limit, all its deletes of that kind are held.  A full
- * resync that exceeds the usual limit is treated in the same way. */
+ * resync that exceeds the usual limit is treated in the same way.
+ *
+ * New objects offset the deletions in their folder: those that have appeared since the first
+ * deletion, those in the same merge, and recent ones if the deleted object is older.  A new claim
+ * or volume lacks the data of a deleted one, so it offsets nothing. */
 #include "sync/engine/gate/gate.h"
 
 #include "shim/base/slice.h"
 #include "sync/codec/lifecycle.h"
+#include "sync/codec/peek.h"
+#include "sync/rules/api_carrier.h"
 #include "sync/rules/gates.h"
+
+#include <sys/param.h>
 
 /* A merge with more than BREAKER_FOLDERS_MAX folders would ask for counts forever. */
 #define COUNT_RERUNS_MAX 2
 
+#define CONDITION_STATUS 2 /* the field number in NodeCondition */
+
+#define WHY_RESTORED \
+	"this site was restored, and too many objects of this kind were deleted after its " \
+	"snapshot, at this site or at the hub"
+
 struct intact_count {
 	struct arena scratch;
+	const struct breaker *breaker;
 	int64_t objects;
+	int64_t recent;
 	enum err e;
 };
+
+/* Deleting these objects loses nothing, but keeping one without its server blocks the API. */
+static bool is_api_extension(struct bytes resource)
+{
+	return slice_is(resource, "validatingwebhookconfigurations") ||
+	       slice_is(resource, "mutatingwebhookconfigurations") ||
+	       slice_is(resource, API_SERVICE_RESOURCE) || slice_is(resource, API_CARRIER_RESOURCE);
+}
 
 static bool has_cluster_limit(const struct engine *engine, const struct rules_key *key)
 {
@@ -30,7 +54,8 @@ static bool has_cluster_limit(const struct engine *engine, const struct rules_ke
 
 	return gates && !engine->config.ledger.is_hub &&
 	       (gates->cluster_deletes || gates->holds_last_node) && key->resource.size &&
-	       (!key->namespace.size || slice_is(key->resource, "namespaces"));
+	       (!key->namespace.size || slice_is(key->resource, "namespaces")) &&
+	       (gates->states_cluster_deletes || !is_api_extension(key->resource));
 }
 
 /* Returns why one more delete must be held, or NULL if it may be applied. */
@@ -51,6 +76,16 @@ static const char *find_cluster_limit(const struct gates *gates,
 
 /* --- on the engine's thread ------------------------------------------------------------------- */
 
+/* Whether the vector lacks the creation of the object that a row's metadata describes. */
+static bool is_newer(struct bytes meta, const struct vector *vector, struct arena *arena)
+{
+	struct row_meta row;
+	struct dot birth;
+
+	return !row_meta_decode(meta, arena, &row) && meta_first_birth(row.state, arena, &birth) &&
+	       !vector_has(vector, &birth);
+}
+
 static bool count_intact(void *context, const struct keys_row *row)
 {
 	struct intact_count *count = context;
@@ -60,24 +95,61 @@ static bool count_intact(void *context, const struct keys_row *row)
 		return true;
 	arena_reset(&count->scratch);
 	count->e = lifecycle_read(row->value, &count->scratch, &lifecycle);
-	count->objects += !count->e && !lifecycle.is_terminating;
-	return !count->e;
+	if (count->e || lifecycle.is_terminating)
+		return !count->e;
+	count->objects++;
+	count->recent += is_newer(row->meta, &count->breaker->marks[0], &count->scratch);
+	return true;
 }
 
-static enum err count_folder(struct engine *engine, struct bytes name,
-			     struct breaker_folder *folder)
+static bool holds_data(const struct engine *engine, struct bytes key)
+{
+	size_t prefix = MIN(rules_registry(engine->config.ledger.rules).size, key.size);
+	struct bytes resource = slice_until(bytes_of(key.data + prefix, key.size - prefix), '/');
+
+	return slice_is(resource, "persistentvolumeclaims") ||
+	       slice_is(resource, "persistentvolumes");
+}
+
+static enum err count_folder(struct engine *engine, struct bytes key, struct breaker_folder *folder)
 {
 	const struct gates *gates = engine->config.ledger.gates;
 	const struct breaker_bounds bounds = {gates->breaker_deletes, gates->breaker_permille};
-	struct intact_count count = {.objects = 0};
+	struct intact_count count = {.breaker = &engine->breaker};
 	enum err e;
 
 	arena_init(&count.scratch, KEY_ARENA_BYTES);
-	e = survey_scan(engine, name, true, count_intact, &count);
+	e = survey_scan(engine, breaker_folder_of(key), true, count_intact, &count);
 	arena_fini(&count.scratch);
-	if (!e && !count.e)
-		breaker_set_keys(folder, count.objects, &bounds);
-	return e ? e : count.e;
+	if (e || count.e)
+		return e ? e : count.e;
+	if (folder->keys_max < 0 && !holds_data(engine, key))
+		folder->recent = count.recent;
+	if (folder->keys_max >= 0 && holds_data(engine, key))
+		count.objects = MIN(count.objects, folder->keys_max - folder->deletes);
+	breaker_set_keys(folder, count.objects, &bounds);
+	return ERR_OK;
+}
+
+static enum err count_if_created(struct engine *engine, const struct entry *entry,
+				 struct breaker_folder *folder)
+{
+	struct lifecycle lifecycle = {0};
+	struct apply_row row = {.live = true};
+	struct arena arena;
+	struct dot birth;
+	enum err e = ERR_OK;
+
+	arena_init(&arena, KEY_ARENA_BYTES);
+	if (meta_first_birth(entry->meta, &arena, &birth) &&
+	    !vector_has(&engine->clock.groups[GROUP_CORE].now, &birth) &&
+	    actor_compare(&birth.actor, &engine->clock.self))
+		e = gate_read_row(engine, entry->key, &arena, &row);
+	if (!e && !row.live)
+		e = lifecycle_read(entry->value, &arena, &lifecycle);
+	folder->left += !e && !row.live && !lifecycle.is_terminating;
+	arena_fini(&arena);
+	return e;
 }
 
 enum err gate_count_for_breaker(struct engine *engine, const struct entry *entries, size_t count)
@@ -85,12 +157,55 @@ enum err gate_count_for_breaker(struct engine *engine, const struct entry *entri
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; !e && i < count; i++) {
-		struct bytes name = breaker_folder_of(entries[i].key);
-		struct breaker_folder *folder = breaker_find(&engine->breaker, name);
+		struct breaker_folder *folder =
+			breaker_find(&engine->breaker, breaker_folder_of(entries[i].key));
 
-		if (folder && folder->wants_count && !folder->is_counted)
-			e = count_folder(engine, name, folder);
+		if (!folder || !folder->wants_count)
+			continue;
+		if (!folder->is_counted)
+			e = count_folder(engine, entries[i].key, folder);
+		if (!e && entries[i].live && !holds_data(engine, entries[i].key))
+			e = count_if_created(engine, &entries[i], folder);
 	}
+	return e;
+}
+
+enum err gate_mark_for_breaker(struct engine *engine)
+{
+	struct breaker *breaker = &engine->breaker;
+	int64_t age_ms = engine_now(engine) - breaker->marked_ms;
+	bool is_fresh = !breaker->is_marked || age_ms > 2 * BREAKER_PERIOD_MS;
+	enum err e;
+
+	if (!is_fresh && age_ms <= BREAKER_PERIOD_MS)
+		return ERR_OK;
+	for (size_t i = 0; i < breaker->count; i++)
+		breaker->folders[i].recent = 0; /* These objects may now count as older. */
+	vector_fini(&breaker->marks[0]);
+	breaker->marks[0] = breaker->marks[1];
+	breaker->marks[1] = (struct vector){0};
+	breaker->marked_ms += age_ms;
+	breaker->is_marked = true;
+	e = clock_at(&engine->clock, GROUP_CORE, store_settled(engine->store), &breaker->marks[1]);
+	return e || !is_fresh ? e : vector_merge(&breaker->marks[0], &breaker->marks[1]);
+}
+
+enum err gate_breaker_is_offset(struct engine *engine, struct bytes name, int64_t deletions,
+				bool *ret_is)
+{
+	const struct breaker_folder *folder = breaker_find(&engine->breaker, name);
+	const struct gates *gates = engine->config.ledger.gates;
+	struct breaker_folder now = {.keys_max = -1};
+	enum err e;
+
+	*ret_is = false;
+	if (!folder || folder->keys_max < 0 || holds_data(engine, name) ||
+	    engine_now(engine) - folder->begin_ms > BREAKER_PERIOD_MS)
+		return ERR_OK;
+	e = count_folder(engine, name, &now);
+	*ret_is = !e && folder->keys_max - (now.keys - deletions) <=
+				MAX(gates->breaker_deletes,
+				    folder->keys_max * gates->breaker_permille / 1000);
 	return e;
 }
 
@@ -99,8 +214,8 @@ enum err gate_breaker_allowance(struct engine *engine, struct bytes key, int64_t
 	struct rules_key parts = scope_key(engine->stamper->scope, key);
 	bool is_cluster = has_cluster_limit(engine, &parts),
 	     is_node = slice_is(parts.resource, "minions");
-	struct breaker_folder folder = {0};
-	enum err e = count_folder(engine, breaker_folder_of(key), &folder);
+	struct breaker_folder folder = {.keys_max = -1};
+	enum err e = count_folder(engine, key, &folder);
 
 	for (; folder.tried < folder.keys && folder.tried < folder.left; folder.tried++)
 		if (is_cluster && find_cluster_limit(engine->config.ledger.gates, &folder, is_node))
@@ -121,6 +236,59 @@ static bool is_created_by_sender(const struct merge *merge, const struct state *
 	return merge->engine->config.ledger.is_hub;
 }
 
+/* A deletion has no author.  If the hub returns writes that this site has lost, it may be one. */
+static bool returns_own_writes(const struct merge *merge)
+{
+	struct site self = identity_self(merge->engine->stamper->identity).site;
+
+	for (size_t i = 0; merge->from_hub && i < merge->sender->count; i++) {
+		const struct actor *actor = &merge->sender->entries[i].actor;
+
+		if (!memcmp(&actor->site, &self, SITE_BYTES) &&
+		    vector_last(merge->sender, actor) > vector_last(&merge->local, actor))
+			return true;
+	}
+	return false;
+}
+
+static bool is_within_limit(struct merge *merge, const struct passing *passing,
+			    const struct breaker_folder *folder)
+{
+	const struct engine *engine = merge->engine;
+	int64_t limit = engine->config.ledger.gates->breaker_deletes;
+
+	if (folder->recent &&
+	    !is_newer(passing->row->meta, &engine->breaker.marks[0], &merge->arena))
+		limit += folder->recent;
+	return folder->deletes + folder->tried < limit || folder->tried < folder->left;
+}
+
+enum err gate_check_node(struct merge *merge, const struct passing *passing,
+			 struct held_record *held)
+{
+	const struct column *ready = NULL;
+	struct peek_value status = {0};
+	struct object node;
+	enum err e;
+
+	if (!ledger_is_site_of_twin(&merge->engine->config.ledger) ||
+	    !rules_find(merge->engine->config.ledger.rules, passing->entry->key)->may_delete_win)
+		return ERR_OK;
+	e = object_split(passing->row->kv.value, &merge->arena, &node);
+	if (!e)
+		ready = overlaid_column(&node);
+	if (ready)
+		e = peek_column(&(struct peek){node.format, "status", CONDITION_STATUS}, ready,
+				&merge->arena, &status);
+	if (e || !slice_is(status.text, "True"))
+		return e;
+	held->cause = HELD_BREAKER;
+	held->why =
+		BYTES_LITERAL("the Node was deleted while this site was disconnected, but it is "
+			      "Ready. Deleting it also deletes its Pods");
+	return ERR_OK;
+}
+
 enum err gate_check_breaker(struct merge *merge, const struct passing *passing,
 			    struct held_record *held)
 {
@@ -139,8 +307,7 @@ enum err gate_check_breaker(struct merge *merge, const struct passing *passing,
 	if (!folder)
 		return fault(ERR_NOMEM, "the breaker");
 	run->has_deletes = true;
-	passes = folder->deletes + folder->tried < gates->breaker_deletes ||
-		 folder->tried < folder->left;
+	passes = is_within_limit(merge, passing, folder);
 	if (!folder->is_counted && (is_cluster || !passes || folder->keys_max < 0) &&
 	    run->reruns < COUNT_RERUNS_MAX) {
 		folder->wants_count = run->must_rerun = true;
@@ -157,9 +324,11 @@ enum err gate_check_breaker(struct merge *merge, const struct passing *passing,
 			!folder->is_open && folder->tried && run->reruns <= COUNT_RERUNS_MAX;
 		folder->is_open = true;
 	}
-	if (!why)
-		why = "mass-deletion breaker: peers deleted too many objects of this kind and "
-		      "namespace within ten minutes";
+	if (returns_own_writes(merge))
+		why = WHY_RESTORED;
+	else if (!why)
+		why = BREAKER_MARK ": peers deleted too many objects of this kind and "
+				   "namespace within ten minutes";
 	held->cause = HELD_BREAKER;
 	held->why = bytes_of_string(why);
 	return ERR_OK;

@@ -5,12 +5,13 @@
 
 #include "shim/base/grow.h"
 #include "shim/base/slice.h"
+#include "sync/engine/gate/contents.h"
 #include "sync/ledger/definition.h"
 #include "sync/ledger/former_owners.h"
 
 #include <stdio.h>
 
-#define WHY_BYTES 256
+#define WHY_BYTES 1024
 
 static enum err guard(struct merge *merge, const struct passing *passing, struct held_record *held)
 {
@@ -21,8 +22,10 @@ static enum err guard(struct merge *merge, const struct passing *passing, struct
 		return ERR_OK;
 	held->cause = HELD_GUARDED;
 	snprintf(why, sizeof(why),
-		 "deleting this object also deletes the objects that it contains (%lld)",
-		 (long long)guarded->inside);
+		 "deleting this object also deletes the objects that it contains (%lld): %.*s%s",
+		 (long long)guarded->inside, (int)guarded->examples.size,
+		 (const char *)guarded->examples.data,
+		 guarded->inside > CONTENTS_EXAMPLES ? ", ..." : "");
 	return arena_copy(&merge->arena, bytes_of_string(why), &held->why)
 		       ? ERR_OK
 		       : fault(ERR_NOMEM, "a reason");

@@ -238,6 +238,8 @@ static enum err find_wait(struct merge *merge, const struct passing *passing,
 		hold_after_cut(merge, passing, held);
 	if (!e && !held->why.size)
 		hold_secret(merge, passing, held);
+	if (!e && !held->why.size && step == DELETION_BEGINS && is_backlog(merge, passing))
+		e = gate_check_node(merge, passing, held);
 	if (!e && !held->why.size && step == DELETION_BEGINS)
 		e = gate_check_breaker(merge, passing, held);
 	return e;
@@ -391,6 +393,18 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 	ret_held->revision = former.revision;
 	ret_held->view = former.view;
 	return ERR_OK;
+}
+
+enum err gate_would_pass(struct merge *merge, const struct passing *passing, bool *ret_passes)
+{
+	struct held_record former, held = {.cause = HELD_UNFIT};
+	enum err e =
+		held_record_get(merge->engine->stamper, merge->apply, passing->entry->key, &former);
+
+	if (!e && !former.why.size)
+		e = check_gates(merge, passing, DELETION_NONE, &former, &held);
+	*ret_passes = !e && !former.why.size && !held.why.size;
+	return e;
 }
 
 enum err gate_conclude(struct merge *merge)

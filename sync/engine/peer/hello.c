@@ -14,6 +14,7 @@
 #include "sync/engine/incarnation/horizon.h"
 #include "sync/engine/incarnation/memory.h"
 #include "sync/engine/incarnation/proofs.h"
+#include "sync/engine/peer/edit_merging.h"
 #include "sync/engine/peer/host_fields.h"
 #include "sync/engine/peer/site_rules.h"
 #include "sync/engine/resync/rollback.h"
@@ -97,6 +98,8 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 	arena_init(&arena, KEY_ARENA_BYTES);
 	site_rules_write_hello(engine, &arena, hello);
 	e = is_answer ? proofs_load(peer, &arena, &hello->proofs) : ERR_OK;
+	if (!e)
+		e = edit_merging_write_hello(engine, hello);
 	if (!e)
 		e = say_vectors(engine, peer, hello);
 	if (e)
@@ -427,6 +430,8 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	peer->is_doubted = peer->is_copy = false;
 	e = hear_vectors(peer, hello);
 	if (!e)
+		e = edit_merging_read_hello(peer, hello);
+	if (!e)
 		e = is_new ? after_cut_begin(peer, hello, known) : after_cut_update(peer, hello);
 	if (!e)
 		e = hear_hubs(engine, hello);
@@ -480,6 +485,7 @@ void peer_end(struct engine_peer *peer)
 	}
 	after_cut_end(peer);
 	gated_end(peer);
+	vector_fini(&peer->greeting.vector);
 	buffer_fini(&peer->local_rules.text);
 	free(peer);
 }

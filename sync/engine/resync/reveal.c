@@ -2,6 +2,7 @@
 #include "sync/engine/resync/reveal.h"
 
 #include "shim/store/client_wait.h"
+#include "sync/engine/apply/merge_end.h"
 #include "sync/engine/resync/revealing.h"
 #include "sync/engine/resync/rollback.h"
 
@@ -198,7 +199,7 @@ static enum err mark_finished(struct revealing *reveal, struct space_apply *appl
 	return client_wait_end(apply->store, CLIENT_WAIT_RESYNC);
 }
 
-static enum err merge_entries(struct merge_job *batch, struct space_apply *apply)
+static enum err merge_entries(struct merge_job *batch, struct space_apply *apply, bool is_last)
 {
 	struct merge *merge = &batch->merge;
 	enum err e = merge_begin(merge, apply);
@@ -208,6 +209,8 @@ static enum err merge_entries(struct merge_job *batch, struct space_apply *apply
 				      : rollback_write(merge, &batch->entries[i]);
 	if (!e)
 		e = gate_conclude(merge);
+	if (!e)
+		e = merge_end(merge, is_last);
 	merge_fini(merge);
 	if (!e && batch->gains_claims)
 		e = claims_put(apply, &batch->known);
@@ -232,7 +235,7 @@ static enum err write_commit(struct job *job, struct space_apply *apply)
 		e = space_delete_state(apply,
 				       stage_record(&reveal->stage, reveal->order.keys[i].key));
 	if (!e)
-		e = merge_entries(&reveal->batch, apply);
+		e = merge_entries(&reveal->batch, apply, revealing_is_last(reveal));
 	if (e || !revealing_is_last(reveal))
 		return e;
 	e = revealing_write_end(reveal, apply);
@@ -247,7 +250,8 @@ static void note_rows(const struct revealing *reveal)
 	const struct merge *merge = &reveal->batch.merge;
 	struct engine_peer *peer = reveal->batch.job.peer;
 
-	if (merge->first > merge->last || merge->counts.overflows || reveal->is_resumed)
+	if (merge->first > merge->last || merge->counts.overflows || merge->counts.own_writes ||
+	    reveal->is_resumed)
 		return;
 	(void)revset_add(&merge->engine->revealed[merge->group].revisions, merge->first,
 			 merge->last);

@@ -232,6 +232,8 @@ static void review_site(struct engine *engine)
 	}
 	if (engine->stamper->has_held)
 		review_held(engine);
+	if (engine->stamper->has_held && !engine_is_over(engine))
+		review_deletions(engine);
 	if (!engine_is_over(engine))
 		review_carriers(engine);
 }

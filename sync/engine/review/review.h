@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* review.h - periodic checks of a twin's objects, at the site and at the hub.
  *
- * At a site, the review applies the changes that survey.h held once the objection has gone, and the
- * workloads that limit.h held until their namespace had its label.  It
- * also reports a node port or cluster IP that the site's apiserver allocated to a second Service.
- * That happens if the apiserver has not yet noticed a Service from the cloud.  Finally, it
- * copies between delivered APIServices and their carriers (carrier_copy.h).
+ * At a site, the review applies the changes that survey.h held once the objection has gone, the
+ * workloads that limit.h held until their namespace had its label, and held deletions whose
+ * cause is gone.  It also reports a node port or cluster IP that the site's apiserver
+ * allocated to a second Service.  That happens if the apiserver has not yet noticed a Service from
+ * the cloud.  Finally, it copies between delivered APIServices and their carriers (carrier_copy.h).
  *
  * At a hub, it deletes the Events and heartbeats of a machine that was replaced.  A site's Events
  * expire with their leases at the site, so nothing else would delete them.  It also
@@ -22,6 +22,7 @@
 #include "sync/engine/review/review_twin.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* The default of kube-apiserver's --event-ttl. */
@@ -41,6 +42,8 @@ struct review_state {
 	int64_t held_revision;	   /* Held keys were reviewed against the store at this revision. */
 	int64_t services_revision; /* Duplicates up to this revision have been reported. */
 	int64_t carriers_revision; /* Changes up to this revision have been copied. */
+	size_t guards_done;	   /* The next review skips this many guarded deletions. */
+	uint64_t merges_seen;	   /* clock_versions at the last review of mass deletions */
 	struct review_tally carriers; /* of APIServices and their carriers */
 	struct twin_review twin;
 	bool has_checked_upgrade;
@@ -49,6 +52,8 @@ struct review_state {
 void review_tick(struct engine *engine);
 /* review_expiry.c: the hub's part. */
 void review_expire_orphans(struct engine *engine);
+/* review_deletions.c: held deletions whose cause is gone. */
+void review_deletions(struct engine *engine);
 /* review_carriers.c: delivered APIServices. */
 void review_carriers(struct engine *engine);
 /* On the writer: replaces the value of `old` as a client would.  An empty value deletes the key. */

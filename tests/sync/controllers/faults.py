@@ -173,7 +173,9 @@ def conflicting_move(cluster, setback=None):
     cluster.site.save()
     custom, claim, part = create_movable_claim(cluster)
     cluster.link.cut()
-    cluster.at_site.patch(*claim, metadata={"labels": {"backup": "daily"}})
+    # Only a change of an owner reference writes the whole claim.
+    reference = owner_reference(*part, custom.objects[part].uid) | {"blockOwnerDeletion": False}
+    cluster.at_site.patch(*claim, metadata={"ownerReferences": [reference]})
     move(cluster.at_twin, claim, custom.root, custom.objects[custom.root].uid)
     cluster.at_twin.patch(*part, metadata={"finalizers": None})
     cluster.at_twin.delete(*part)

@@ -588,7 +588,7 @@ static void test_keys_in_a_space_are_the_sites_own(void **state)
 	end();
 }
 
-#define CLAIM_NAME "persistentvolumeclaims/shop/data"
+#define CLAIM_NAME "resourceclaims/shop/data"
 #define CLAIM "/registry/" CLAIM_NAME
 #define LABEL ",\"labels\":{\"backup\":\"daily\"}"
 
@@ -597,7 +597,7 @@ static const char *claim(const char *labels, const char *volume)
 	static char text[512];
 
 	snprintf(text, sizeof(text),
-		 "{\"apiVersion\":\"v1\",\"kind\":\"PersistentVolumeClaim\",\"metadata\":{"
+		 "{\"apiVersion\":\"v1\",\"kind\":\"ResourceClaim\",\"metadata\":{"
 		 "\"name\":\"data\",\"uid\":\"u\"%s},\"spec\":{\"volumeName\":\"%s\"}}",
 		 labels, volume);
 	return text;

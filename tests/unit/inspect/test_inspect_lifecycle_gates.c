@@ -185,7 +185,7 @@ static void test_hold_if_does_not_bypass_the_breaker(void **state)
 	}
 }
 
-static void test_only_earlier_creations_offset_deletions(void **state)
+static void test_each_creation_offsets_one_deletion(void **state)
 {
 	(void)state;
 	start(BREAKER);
@@ -197,10 +197,10 @@ static void test_only_earlier_creations_offset_deletions(void **state)
 		deliver();
 	}
 	expect_held(0);
-	put_many(MAPS, 10, 40, "");
+	put_many(MAPS, 10, 12, "");
 	put_many(MAPS, 62, 72, DELETING);
 	deliver();
-	expect_held(transfer == BY_WINDOW ? 9 : 10);
+	expect_held(transfer == BY_WINDOW ? 7 : 10);
 	end();
 }
 
@@ -616,7 +616,7 @@ int main(void)
 		cmocka_unit_test(test_the_breaker_outlasts_a_restart_but_not_its_period),
 		cmocka_unit_test(test_the_breaker_judges_a_resync_as_a_whole),
 		cmocka_unit_test(test_hold_if_does_not_bypass_the_breaker),
-		cmocka_unit_test(test_only_earlier_creations_offset_deletions),
+		cmocka_unit_test(test_each_creation_offsets_one_deletion),
 		cmocka_unit_test(test_cluster_scoped_deletions_are_held_together),
 		cmocka_unit_test(test_a_terminating_node_does_not_count_as_the_last_one),
 		cmocka_unit_test(test_hold_if_counts_each_deletion_once),

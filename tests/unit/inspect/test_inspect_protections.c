@@ -2,6 +2,9 @@
 /* A deletion waits for the changes that protect other objects from it. */
 #include "tests/unit/inspect/lifecycle_rig.h"
 
+/* A change of an owner reference writes the whole claim, so it wins against a concurrent move. */
+#define BLOCKING_APP OWNERS("{\"name\":\"app\",\"uid\":\"app\",\"blockOwnerDeletion\":true}")
+
 /* The deletion of `key` waits across a restart, and then follows the decision on both sides. */
 static void expect_deletion_to_follow(const char *key, const char *decision, bool is_deleted)
 {
@@ -102,7 +105,7 @@ static void test_an_owner_stays_if_the_move_of_its_claim_loses(void **state)
 		put(WEB, "");
 		put(CLAIM, OWNER("app"));
 		deliver();
-		put_at(site, CLAIM, "PersistentVolumeClaim", LABEL OWNER("app"), "");
+		put_at(site, CLAIM, "PersistentVolumeClaim", BLOCKING_APP, "");
 		put(CLAIM, OWNER("web"));
 		if (variant / 2) {
 			deliver();
@@ -126,7 +129,7 @@ static void test_a_resolved_conflict_holds_no_deletion(void **state)
 	put(APP, "");
 	put(CLAIM, OWNER("app"));
 	deliver();
-	put_at(site, CLAIM, "PersistentVolumeClaim", LABEL OWNER("app"), "");
+	put_at(site, CLAIM, "PersistentVolumeClaim", BLOCKING_APP, "");
 	put(CLAIM, "");
 	deliver();
 	decide("conflicts resolve " CLAIM " --take berlin");
@@ -168,7 +171,7 @@ static void test_an_approval_after_a_rejection_destroys_nothing(void **state)
 		set_gates(BERLIN, is_forbidden ? FORBID("configmaps, deployments")
 					       : "{on-reconnect: hold}");
 		if (variant % 3 == 2)
-			put_at(site, CLAIM, "PersistentVolumeClaim", LABEL OWNER("app"), "");
+			put_at(site, CLAIM, "PersistentVolumeClaim", BLOCKING_APP, "");
 		put(CLAIM, OWNER("web"));
 		rig_delete(hub, APP);
 		put(WEB, "");
@@ -178,7 +181,8 @@ static void test_an_approval_after_a_rejection_destroys_nothing(void **state)
 		decide("pending approve --all");
 		deliver();
 		assert_true(is_intact(site, APP) && is_intact(hub, APP));
-		assert_non_null(strstr(rig_get(site, CLAIM), OWNER("app")));
+		assert_non_null(strstr(rig_get(site, CLAIM),
+				       variant % 3 == 2 ? BLOCKING_APP : OWNER("app")));
 		finish();
 	}
 }

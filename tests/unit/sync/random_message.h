@@ -141,6 +141,8 @@ static inline void random_hello(struct arena *arena, struct hello *hello)
 	hello->takes_segments = random_below(2);
 	hello->shares_held = random_below(2);
 	hello->rolls_back = random_below(2);
+	hello->merges_nodes = random_below(2);
+	hello->written_behind = random_below(1000);
 	hello->supports_access = random_below(2);
 	hello->proofs_from = random_below(1000);
 	hello->hub_addresses = bytes_of_string(random_below(2) ? "a:1,b:2" : "");
@@ -514,6 +516,7 @@ static inline bool same_hello(const struct hello *a, const struct hello *b)
 	       a->rolls_back == b->rolls_back && a->run_before == b->run_before &&
 	       a->supports_access == b->supports_access && a->proofs_from == b->proofs_from &&
 	       bytes_equal(a->hub_addresses, b->hub_addresses) &&
+	       a->merges_nodes == b->merges_nodes && a->written_behind == b->written_behind &&
 	       a->has_local_rules == b->has_local_rules;
 }
 
