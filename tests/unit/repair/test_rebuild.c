@@ -28,6 +28,21 @@ static void swap_with_copy(struct site *site)
 	assert_int_equal(renameat2(AT_FDCWD, site->db, AT_FDCWD, site->copy, RENAME_EXCHANGE), 0);
 }
 
+/* The sum of the live rows and the stored head would reveal the same damage, but an older
+ * database may have neither. */
+static void remove_sum(const char *path)
+{
+	struct conn conn;
+
+	assert_int_equal(conn_open(&conn, path, CONN_WRITE, true), ERR_OK);
+	assert_int_equal(
+		conn_exec(
+			&conn,
+			"DELETE FROM settings WHERE name LIKE 'live_%' OR name = 'head_revision'"),
+		ERR_OK);
+	conn_close(&conn);
+}
+
 static void assert_refused(struct site *site, unsigned losses)
 {
 	struct stat before, after;
@@ -177,6 +192,7 @@ static void test_a_donor_that_replaces_the_header_of_the_newest_row_restores_the
 	fill(site);
 	site_copy(site);
 	rig_down(&site->rig);
+	remove_sum(site->db);
 	scratch(site->db, key_name(KEYS - 1));
 	site->options.accepted = LOSSES_SERVED;
 	assert_exact(site);
@@ -741,6 +757,8 @@ static void test_a_deletion_that_the_database_may_have_lost_keeps_its_gap_open(v
 	site_copy(site);
 	rig_compact(&site->rig, site->head, true);
 	swap_with_copy(site);
+	remove_sum(site->db);
+	remove_sum(site->copy);
 	destroy_page(site->copy, "value-23-");
 	destroy_page(site->db, "value-61-");
 	destroy_page(site->db, "value-63-");
