@@ -128,6 +128,7 @@ static inline bool engine_has_controllers(const struct engine *engine)
 struct room_wait { /* of a full resync that does not fit on the disk (stage.h) */
 	int64_t bytes;
 	int64_t until_ms;
+	int64_t pause_ms;
 };
 
 struct greeting { /* what a hub had received when it first answered (edit_merging.h) */

@@ -9,7 +9,8 @@
 
 #define RECORDS_MAX 16384   /* Deleting them takes the writer about 50 ms. */
 #define ETCD_RECORDS_MAX 48 /* They fit into one etcd transaction beside the merge of a key. */
-#define NO_ROOM_PAUSE_MS 300000
+#define NO_ROOM_PAUSE_MS_MIN 15000
+#define NO_ROOM_PAUSE_MS_MAX 300000
 #define QUOTA_EXEMPT_BYTES ((int64_t)MIB)
 #define FNV_PRIME UINT64_C(0x100000001b3)
 
@@ -45,9 +46,13 @@ enum err stage_check_room(const struct stage *stage, struct engine_peer *peer, s
 
 	if (e)
 		engine_notice(stage->engine, NOTICE_NO_ROOM, peer, bytes_of(NULL, 0), "");
-	if (e && peer)
-		peer->room_waits[stage->group] =
-			(struct room_wait){needed, engine_now(stage->engine) + NO_ROOM_PAUSE_MS};
+	if (e && peer) {
+		struct room_wait *wait = &peer->room_waits[stage->group];
+		int64_t pause_ms =
+			MIN(MAX(2 * wait->pause_ms, NO_ROOM_PAUSE_MS_MIN), NO_ROOM_PAUSE_MS_MAX);
+
+		*wait = (struct room_wait){needed, engine_now(stage->engine) + pause_ms, pause_ms};
+	}
 	return e;
 }
 

@@ -40,7 +40,7 @@ enum err stage_check_room(const struct stage *stage, struct engine_peer *peer, s
 /* The same check, which reports nothing. */
 bool stage_fits(const struct stage *stage, size_t bytes);
 /* After that error, the next attempt waits for room, because each attempt costs traffic.  It waits
- * for a few minutes at most, because the peer may have deleted data. */
+ * twice as long each time, up to a few minutes, because the peer may have deleted data. */
 bool stage_waits_for_room(struct engine_peer *peer, enum group group);
 
 /* Encodes the record for one entry of a page, into the arena. */

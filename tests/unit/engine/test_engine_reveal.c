@@ -341,9 +341,10 @@ static void test_a_resync_without_room_ends_when_the_peer_has_deleted_the_data(v
 	assert_int_equal(receiver->notices[NOTICE_NO_ROOM], 1);
 	for (int i = 1; i < KEYS; i++)
 		rig_delete(sender, key_of(i));
-	rig_put(sender, key_of(0), "small");
-	pass_seconds(400);
-	assert_int_equal(count_shown(), 1);
+	rig_put(sender, key_of(0), value);
+	pass_seconds(30);
+	assert_int_equal(receiver->notices[NOTICE_NO_ROOM], 1);
+	rig_expect_same(sender, receiver);
 	assert_int_equal(rig_count_staged(receiver), 0);
 	rig_free(&rig);
 }
