@@ -131,27 +131,31 @@ static bool is_same(struct item a, struct item b)
 	return bytes_equal(a.whole, b.whole);
 }
 
+/* Fields are sorted by number in protobuf, and the entries of a map by name. */
+static bool is_before(const struct spec_walk *walk, const struct item *a, const struct item *b)
+{
+	int order = walk->format->compare_fields(a, b);
+
+	return order ? order < 0 : bytes_compare(a->name, b->name) < 0;
+}
+
 /* Replaces, inserts or removes an item. */
-static void replace(struct spec_walk *walk, struct items *items, struct item old, struct item new)
+static void replace(struct spec_walk *walk, struct items *items, struct item old, struct item next)
 {
 	size_t at = 0;
 
-	while (at < items->count &&
-	       (old.whole.size
-			? items->list[at].whole.data != old.whole.data
-			: walk->format->compare_fields(&items->list[at], &new) < 0 ||
-				  (items->list[at].number ==
-				   new.number &&bytes_compare(items->list[at].name, new.name) < 0)))
+	while (at < items->count && (old.whole.size ? items->list[at].whole.data != old.whole.data
+						    : is_before(walk, &items->list[at], &next)))
 		at++;
-	if (!old.whole.size && new.whole.size && items_add(&walk->work, items, new)) {
+	if (!old.whole.size && next.whole.size && items_add(&walk->work, items, next)) {
 		memmove(&items->list[at + 1], &items->list[at],
-			(items->count - 1 - at) * sizeof(new));
-		items->list[at] = new;
-	} else if (at < items->count && new.whole.size) {
-		items->list[at] = new;
+			(items->count - 1 - at) * sizeof(next));
+		items->list[at] = next;
+	} else if (at < items->count && next.whole.size) {
+		items->list[at] = next;
 	} else if (at < items->count && old.whole.size) {
 		memmove(&items->list[at], &items->list[at + 1],
-			(--items->count - at) * sizeof(new));
+			(--items->count - at) * sizeof(next));
 	}
 }
 

@@ -3,6 +3,8 @@
 #include "sync/codec/workload.h"
 
 #include "sync/limits.h"
+#include "tests/unit/sync/random.h"
+#include "tests/unit/sync/stored.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -98,12 +100,51 @@ static void test_what_could_make_an_invalid_spec_is_a_conflict(void **state)
 	       POD("", APP(ENV("\"valueFrom\":{\"fileKeyRef\":{}}"))), NULL);
 }
 
+static struct bytes with_random_byte(struct bytes spec)
+{
+	uint8_t *copy = arena_alloc(&arena, spec.size);
+
+	assert_non_null(copy);
+	memcpy(copy, spec.data, spec.size);
+	copy[random_below((unsigned)spec.size)] = (uint8_t)random_below(256);
+	return bytes_of(copy, spec.size);
+}
+
+/* A peer can send any bytes as a spec. */
+static void test_a_changed_spec_merges_with_its_base_to_itself_or_not_at_all(void **state)
+{
+	static struct stored stored;
+	struct bytes value = stored_find(&stored, "deployments");
+	unsigned merges = 0;
+
+	(void)state;
+	random_start(__func__);
+	for (unsigned runs = random_runs(20000); runs > 0; runs--) {
+		struct workload_specs specs;
+		struct object object;
+		struct bytes merged;
+
+		arena_init(&arena, MIB);
+		assert_int_equal(object_split(value, &arena, &object), ERR_OK);
+		specs.base = specs.theirs = workload_spec(&object)->bytes;
+		specs.ours = with_random_byte(specs.base);
+		assert_int_equal(workload_merge(&object, &specs, &arena, &merged), ERR_OK);
+		assert_true(!merged.size || bytes_equal(merged, specs.ours));
+		specs.theirs = with_random_byte(specs.base);
+		assert_int_equal(workload_merge(&object, &specs, &arena, &merged), ERR_OK);
+		merges += merged.size > 0;
+		arena_fini(&arena);
+	}
+	assert_true(merges > 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_part_comes_from_the_side_that_changed_it),
 		cmocka_unit_test(test_two_changes_of_one_part_are_a_conflict),
 		cmocka_unit_test(test_what_could_make_an_invalid_spec_is_a_conflict),
+		cmocka_unit_test(test_a_changed_spec_merges_with_its_base_to_itself_or_not_at_all),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
