@@ -133,6 +133,7 @@ def set_up_hub(hub):
     check("the fleet keeps its range", "10.50.0.128/25" in hub.sh("systemctl show -p Environment kedge-fleet"))
     check("a finished hub needs no change", hub.setup(words)["changes"] == [])
     hub.refuses("k3s", "this machine is a hub")
+    check("a new hub writes Events", "sync-events: true" in hub.sh(f"cat {DROP_IN}"))
     check("a hub saves snapshots", hub.saves_nightly())
     archived = hub.sh("systemctl start kedge-snapshot; tar -tf $(ls /var/lib/kedge/snapshots/*.tar | tail -n 1)")
     for path in ("data/sync/ca.pem", "tls/ca.crt", DROP_IN[1:], "kedge-fleet.service.d/50-setup.conf"):
@@ -179,7 +180,8 @@ def single_machine(host):
     host.refuses("k3s --reset-options", "does not overwrite")
     host.sh(f"sed -i '$d' {DROP_IN}")
     host.setup("k3s --reset-options --flash")
-    check("options can be turned off", host.sh(f"sed 1d {DROP_IN}") == "light-writes: true\nlight-leases: true\n")
+    check("options can be turned off, and Events stay on",
+          host.sh(f"sed 1d {DROP_IN}") == "sync-events: true\nlight-writes: true\nlight-leases: true\n")
     check("a single machine saves snapshots", host.saves_nightly())
 
 
