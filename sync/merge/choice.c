@@ -191,6 +191,15 @@ static bool add_absences(const struct view *view, struct choice *choice)
 	return true;
 }
 
+/* A column that none of the whole versions wrote has not won or lost with them. */
+static bool is_of_a_version(const struct view *view, const struct choice *choice)
+{
+	for (size_t i = 0; i < view->type.hidden_count; i++)
+		if (has_write(choice, view->type.hidden[i]))
+			return true;
+	return has_write(choice, &view->type.shown->dot);
+}
+
 /* The siblings of cells [from, to), which are one column. */
 static bool fill(const struct view *view, size_t from, size_t to, struct choice *choice)
 {
@@ -210,7 +219,7 @@ static bool fill(const struct view *view, size_t from, size_t to, struct choice 
 				rival.reason = reason_of(view, choice->id, rival.sibling, shown);
 			add_rival(choice, rival);
 		}
-	if (choice->is_atomic && !add_absences(view, choice))
+	if (choice->is_atomic && is_of_a_version(view, choice) && !add_absences(view, choice))
 		return false;
 	choice->quiet = column_is_account(choice->id) || say_the_same(choice);
 	return true;

@@ -145,6 +145,21 @@ static void test_a_new_owner_does_not_restore_the_label_of_a_claim(void **state)
 	finish();
 }
 
+static void test_the_same_new_owner_on_both_sides_is_no_conflict(void **state)
+{
+	(void)state;
+	transfer = BY_WINDOW;
+	start_twin("{}");
+	put_claim(site, LABEL OWNER("db"), BOUND("1"));
+	deliver();
+	put_claim(hub, LABEL OWNER("other"), BOUND("1"));
+	put_claim(site, LABEL OWNER("other"), BOUND("1"));
+	deliver();
+	assert_true(shows(site, CLAIM, LABEL));
+	assert_int_equal(count_open(site), 0);
+	finish();
+}
+
 static void test_a_whole_write_does_not_restore_the_owner_of_a_claim(void **state)
 {
 	char problem[RULES_PROBLEM_BYTES];
@@ -315,6 +330,7 @@ int main(void)
 		cmocka_unit_test(test_the_deletion_of_a_ready_node_from_an_outage_is_held),
 		cmocka_unit_test(test_a_resize_and_a_label_of_a_claim_both_survive),
 		cmocka_unit_test(test_a_new_owner_does_not_restore_the_label_of_a_claim),
+		cmocka_unit_test(test_the_same_new_owner_on_both_sides_is_no_conflict),
 		cmocka_unit_test(test_a_whole_write_does_not_restore_the_owner_of_a_claim),
 		cmocka_unit_test(test_edits_of_different_parts_are_combined),
 		cmocka_unit_test(test_a_combination_does_not_pass_a_gate),
