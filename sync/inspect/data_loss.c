@@ -5,39 +5,81 @@
 #include "sync/codec/lifecycle.h"
 #include "sync/engine/gate/survey.h"
 
-struct dependent_search {
+#include <sys/param.h>
+
+#define OWNERS_SEARCHED_MAX 8 /* Each search reads all objects. */
+
+struct uid_search {
 	struct bytes uid;
+	bool wants_dependent; /* of the object with that UID, instead of the object itself */
 	struct arena scratch;
 	bool is_found;
 	enum err e;
 };
 
-static bool find_dependent(void *context, const struct keys_row *row)
+static bool is_owned_by(const struct lifecycle *object, struct bytes uid)
 {
-	struct dependent_search *search = context;
+	for (size_t i = 0; i < object->owner_count; i++)
+		if (bytes_equal(object->owners[i].uid, uid))
+			return true;
+	return false;
+}
+
+static bool visit_object(void *context, const struct keys_row *row)
+{
+	struct uid_search *search = context;
 	struct lifecycle object;
 
-	if (!row->live || !row->value.size ||
+	if (!row->live || !row->value.size || !search->uid.size ||
 	    !memmem(row->value.data, row->value.size, search->uid.data, search->uid.size))
 		return true;
 	arena_reset(&search->scratch);
 	search->e = lifecycle_read(row->value, &search->scratch, &object);
-	for (size_t i = 0; !search->e && i < object.owner_count; i++)
-		search->is_found |= bytes_equal(object.owners[i].uid, search->uid);
+	if (!search->e)
+		search->is_found = search->wants_dependent ? is_owned_by(&object, search->uid)
+							   : bytes_equal(object.uid, search->uid) &&
+								     !object.is_terminating;
 	return !search->e && !search->is_found;
 }
 
-static bool has_dependents(struct reply *reply, struct bytes uid)
+static bool find_object(struct reply *reply, struct uid_search search)
 {
-	struct dependent_search search = {.uid = uid};
 	enum err e;
 
 	arena_init(&search.scratch, KEY_ARENA_BYTES);
 	e = survey_scan(reply->inspect->config.engine, rules_registry(reply->scope->view.rules),
-			true, find_dependent, &search);
+			true, visit_object, &search);
 	arena_fini(&search.scratch);
 	reply_error(reply, e ? e : search.e);
 	return search.is_found;
+}
+
+/* The garbage collector deletes an object if none of its owners exists. */
+static bool becomes_garbage(struct reply *reply, const struct lifecycle *before,
+			    const struct lifecycle *after)
+{
+	bool has_new_owner = false;
+
+	for (size_t i = 0; i < after->owner_count; i++)
+		has_new_owner |= !is_owned_by(before, after->owners[i].uid);
+	for (size_t i = 0; has_new_owner && i < MIN(after->owner_count, OWNERS_SEARCHED_MAX); i++)
+		if (find_object(reply, (struct uid_search){.uid = after->owners[i].uid}))
+			return false;
+	return has_new_owner;
+}
+
+static const char *find_in_update(struct reply *reply, const struct lifecycle *before,
+				  const struct lifecycle *after)
+{
+	if ((before->volume.size && !bytes_equal(before->volume, after->volume)) ||
+	    (before->claim.uid.size && !bytes_equal(before->claim.uid, after->claim.uid)))
+		return "unbinds a claim from its volume";
+	if (before->is_retained && !after->is_retained)
+		return "ends the reclaim policy Retain, so Kubernetes may delete the volume";
+	if ((before->volume.size || before->claim.uid.size) &&
+	    becomes_garbage(reply, before, after))
+		return "names an owner that is deleted, so Kubernetes deletes the object";
+	return NULL;
 }
 
 const char *data_loss_find(struct reply *reply, const struct key_report *report, struct bytes value)
@@ -48,17 +90,13 @@ const char *data_loss_find(struct reply *reply, const struct key_report *report,
 	    reply_error(reply, lifecycle_read(report->value, &reply->arena, &before)) ||
 	    reply_error(reply, lifecycle_read(value, &reply->arena, &after)) || !before.uid.size)
 		return NULL;
-	if (bytes_equal(before.uid, after.uid)) {
-		if ((before.volume.size && !bytes_equal(before.volume, after.volume)) ||
-		    (before.claim.uid.size && !bytes_equal(before.claim.uid, after.claim.uid)))
-			return "unbinds a claim from its volume";
-		return NULL;
-	}
+	if (bytes_equal(before.uid, after.uid))
+		return find_in_update(reply, &before, &after);
 	if (before.volume.size)
 		return "replaces a bound claim, so Kubernetes may delete its volume";
 	if (slice_is(report->policy.subject.key.resource, "persistentvolumes"))
 		return "replaces a volume";
-	return has_dependents(reply, before.uid)
+	return find_object(reply, (struct uid_search){.uid = before.uid, .wants_dependent = true})
 		       ? "replaces an object that owns others, so Kubernetes deletes them"
 		       : NULL;
 }

@@ -22,8 +22,8 @@
 #define HELD_ID FLAG("--id", "ID", "On a hub, decide the changes that a site holds under this ID.")
 #define ACCEPT_LOSS \
 	SWITCH("--accept-loss", \
-	       "Write the value even if it unbinds a claim, or replaces a bound claim, a volume" \
-	       " or an object with dependents. Kubernetes may then delete data.")
+	       "Write the value even if it unbinds a claim, ends Retain, or replaces a volume" \
+	       ", a bound claim or an owner. Kubernetes may then delete data.")
 #define RULE_SOURCE                                                                                \
 	FLAG("--file", "FILE", "Read the rules from this file.", .kind = FLAG_PATH),               \
 		FLAG("--profile", "twin|shared",                                                   \

@@ -293,6 +293,25 @@ static void test_unbinding_a_claim_needs_a_flag(void **state)
 	finish();
 }
 
+static void test_ending_a_retention_or_naming_a_deleted_owner_needs_a_flag(void **state)
+{
+	(void)state;
+	transfer = BY_WINDOW;
+	start_twin("{}");
+	put_volume("", "Delete");
+	put_claim(hub, OWNER("db"), BOUND("1"));
+	deliver();
+	put_volume(LABEL, "Delete");
+	put_at(site, VOLUME, "PersistentVolume", "",
+	       CLAIM_REF ",\"persistentVolumeReclaimPolicy\":\"Retain\"");
+	put_claim(hub, OWNER("gone"), BOUND("1"));
+	put_claim(site, "", BOUND("1"));
+	meet();
+	expect_refusal(VOLUME);
+	expect_refusal(CLAIM);
+	end();
+}
+
 static void create_twice(const char *key, const char *kind, const char *spec)
 {
 	char text[512];
@@ -337,6 +356,7 @@ int main(void)
 		cmocka_unit_test(test_two_applied_manifests_stay_a_conflict),
 		cmocka_unit_test(test_a_daemon_set_rolls_to_the_template_that_wins),
 		cmocka_unit_test(test_unbinding_a_claim_needs_a_flag),
+		cmocka_unit_test(test_ending_a_retention_or_naming_a_deleted_owner_needs_a_flag),
 		cmocka_unit_test(test_replacing_an_object_that_has_data_needs_a_flag),
 	};
 
