@@ -44,7 +44,6 @@ no_reports() {
 # What a part takes as an argument it gets so; the others look here.
 export KEDGE=$kedge OUT=$out SIM=$out/tests/sim/sim
 
-own_part unit tests/run-unit.sh "$out"
 part config tests/cli/config.sh "$kedge"
 part launchers tests/cli/launchers.py "$kedge"
 part etcdctl tests/etcd/etcdctl/run.sh --kedge "$kedge"
@@ -75,6 +74,8 @@ part site_restore tests/sync/partition/restore.sh
 # The thread sanitizer would spend minutes on the suppressed reports about gRPC's large buffers.
 TSAN_OPTIONS="$TSAN_OPTIONS ignore_noninstrumented_modules=1" part site_small_disk tests/sync/partition/small.sh
 part chaos tests/sync/partition/chaos.sh --kedge "$kedge" --heavy
+# A soak may stop this script early. The unit tests are last, because CI and the gate run them with sanitizers too.
+own_part unit tests/run-unit.sh "$out"
 [ -z "${KUBE_TOO:-}" ] || part kube tests/kube/run.sh --short --kedge "$kedge"
 TEST_PARTS=${TEST_PARTS:+$TEST_PARTS reports}
 export -f no_reports
