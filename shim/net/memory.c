@@ -8,6 +8,7 @@
 #include <assert.h>
 
 #define SHARE_OF_MACHINE 4
+#define SHARE_FOR_ORPHANS 8
 
 void net_memory_init(struct net_memory *memory, size_t bytes_max)
 {
@@ -89,11 +90,14 @@ static struct h2_session *largest_of_all(const struct net_memory *memory)
 	return found;
 }
 
+/* The calls of a closed connection keep their memory until their workers have finished.  Closing
+ * another connection would not release it, so it may exceed the limit by a bounded amount. */
 static void enforce(struct net_memory *memory)
 {
+	size_t excused = MIN(memory->orphaned_bytes, memory->bytes_max / SHARE_FOR_ORPHANS);
 	struct h2_session *session;
 
-	if (memory->used_bytes <= memory->bytes_max || memory->doomed)
+	if (memory->used_bytes - excused <= memory->bytes_max || memory->doomed)
 		return;
 	session = largest_of_all(memory);
 	if (session && session->charged_bytes)
@@ -113,6 +117,8 @@ static void charge(struct call *call, size_t bytes)
 	memory->used_bytes += bytes - call->charged_bytes;
 	if (call->session)
 		call->session->charged_bytes += bytes - call->charged_bytes;
+	else
+		memory->orphaned_bytes += bytes - call->charged_bytes;
 	call->charged_bytes = bytes;
 }
 
@@ -264,7 +270,10 @@ void h2_memory_remove(struct h2_session *session)
 	struct net_memory *memory = session->config.server->memory;
 
 	list_remove(&session->memory_node);
-	if (!memory || memory->doomed != session)
+	if (!memory)
+		return;
+	memory->orphaned_bytes += session->charged_bytes;
+	if (memory->doomed != session)
 		return;
 	memory->doomed = NULL;
 	enforce(memory); /* it may not have been enough */

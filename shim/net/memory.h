@@ -13,7 +13,8 @@
  * So a client that holds little is never turned away for the sake of one that holds much.
  * Ownership: the memory outlives every call of the server, those of lost connections included.
  * Threads: the loop's.
- * Limits: bytes_max may be passed by what one turn of the loop and one call can add. */
+ * Limits: bytes_max may be passed by what one turn of the loop and one call can add, and by up to
+ * an eighth while the calls of closed connections are still being worked on. */
 #ifndef SHIM_NET_MEMORY_H
 #define SHIM_NET_MEMORY_H
 
@@ -28,7 +29,8 @@ struct h2_session;
 struct net_memory {
 	size_t bytes_max;
 	size_t used_bytes;
-	struct list sessions; /* of struct h2_session */
+	size_t orphaned_bytes; /* the part of used_bytes that calls of closed connections hold */
+	struct list sessions;  /* of struct h2_session */
 	struct list
 		waiting; /* of struct h2_session with calls that wait (M1), the next one first */
 	struct h2_session *doomed; /* is being closed: one at a time, until its bytes are back */

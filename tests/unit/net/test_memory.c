@@ -272,6 +272,39 @@ static void test_orphans_are_counted(void **unused)
 	h2_fixture_close(&other);
 }
 
+/* Holds a call as a worker does. */
+static struct call *work_on(struct h2_fixture *f, size_t bytes)
+{
+	h2_fixture_unary(f, "silent");
+	call_hold(f->log.last_call);
+	call_set_held(f->log.last_call, bytes);
+	return f->log.last_call;
+}
+
+/* M3: a small client is not closed for what workers still hold of the connection that was. */
+static void test_orphans_do_not_close_a_small_client(void **unused)
+{
+	struct h2_fixture large, small;
+	struct call *orphan, *own;
+
+	(void)unused;
+	open_two(&large, &small, NULL);
+	own = work_on(&small, 10000);
+	orphan = work_on(&large, ROOM + MIB);
+	assert_true(h2_is_dead(large.session));
+	h2_fixture_close(&large);
+	assert_false(h2_is_dead(small.session));
+	assert_int_equal(h2_fixture_unary(&small, "small")->grpc_status, STATUS_OK);
+	/* The excess stays bounded. */
+	call_set_held(own, ROOM / 8);
+	assert_true(h2_is_dead(small.session));
+	h2_fixture_close(&small);
+	call_release(orphan);
+	call_release(own);
+	assert_int_equal(memory.used_bytes, 0);
+	assert_int_equal(memory.orphaned_bytes, 0);
+}
+
 /* --- turns --- */
 
 static int64_t busy_now(void *context)
@@ -342,6 +375,7 @@ int main(void)
 		cmocka_unit_test(test_the_largest_is_closed_when_all_is_used),
 		cmocka_unit_test(test_a_refused_call_holds_little),
 		cmocka_unit_test(test_orphans_are_counted),
+		cmocka_unit_test(test_orphans_do_not_close_a_small_client),
 		cmocka_unit_test(test_a_burst_of_requests_is_served_in_turns),
 		cmocka_unit_test(test_a_call_may_end_before_its_turn),
 	};
