@@ -203,13 +203,17 @@ func (r *runner) drainStream(o *op, p *watchPair) *difference {
 
 // progressed asks one server for progress until it confirms the current revision.
 func (r *runner) progressed(s *watchSide) bool {
-	deadline := time.Now().Add(watchTimeout)
-	for time.Now().Before(deadline) {
+	deadline, last := time.Now().Add(watchTimeout), time.Now().Add(10*watchTimeout)
+	for seen := 0; time.Now().Before(deadline) && time.Now().Before(last); {
 		s.mu.Lock()
-		before, at := s.asked, s.settled
+		before, at, others := s.asked, s.settled, s.arrivals-s.asked
 		s.mu.Unlock()
 		if at >= r.rev {
 			return true
+		}
+		// The answer comes after the events, and those can take long on a busy machine.
+		if others > seen {
+			seen, deadline = others, time.Now().Add(watchTimeout)
 		}
 		if s.askProgress() != nil {
 			return false
