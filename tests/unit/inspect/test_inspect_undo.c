@@ -110,6 +110,8 @@ static void test_such_a_volume_stays_held_after_its_conflict_has_ended(void **st
 		deliver();
 		restore(BERLIN, false);
 		ask(HUB, "conflicts resolve " VOLUME " --take berlin");
+		says("ends the reclaim policy Retain");
+		ask(HUB, "conflicts resolve " VOLUME " --take berlin --accept-loss");
 		for (unsigned i = 0; i < 3; i++) {
 			put_volume(i % 2 ? LABEL : "", "Delete");
 			settle();
