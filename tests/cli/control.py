@@ -111,7 +111,7 @@ def table(site, client, server):
             require(f"{words} is accepted: {done.stderr}", done.returncode in (0, 1))
         elif done.returncode == 2 or any(flag in request for request in relay.requests):
             require(f"{words} is refused with a remedy: {done.stderr}",
-                    done.returncode == 2 and "Restart the server" in done.stderr)
+                    done.returncode == 2 and "restart the server" in done.stderr.lower())
         if client == server:
             for mistake in ["--future"], ["--future=1"], ["surplus", "words"]:
                 request = relay.requests[-1] + mistake
