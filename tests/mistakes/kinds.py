@@ -72,7 +72,7 @@ class Scenario(Test):
 class FuzzTarget(Test):
     variant = "fuzz"
     success = r"^Done \d+ runs"
-    failure = r"must hold.*|Assertion .* failed|ERROR: \w+Sanitizer.*|runtime error.*|deadly signal"
+    failure = r"must hold.*|Assertion .* failed|ERROR: \w+Sanitizer.*|runtime error.*|deadly signal|out-of-memory"
 
     def __init__(self, name):
         self.program, self.source = f"tests/fuzz/fuzz_{name}", f"tests/fuzz/fuzz_{name}.c"
