@@ -13,8 +13,8 @@
  * So a client that holds little is never turned away for the sake of one that holds much.
  * Ownership: the memory outlives every call of the server, those of lost connections included.
  * Threads: the loop's.
- * Limits: bytes_max may be passed by what one turn of the loop and one call can add, and by up to
- * an eighth while the calls of closed connections are still being worked on. */
+ * Limits: usage can exceed bytes_max by what one loop iteration and one call allocate.  Unfinished
+ * calls of closed connections can add up to bytes_max / 8. */
 #ifndef SHIM_NET_MEMORY_H
 #define SHIM_NET_MEMORY_H
 

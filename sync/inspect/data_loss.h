@@ -8,7 +8,7 @@
 
 #include "sync/inspect/internal.h"
 
-/* Returns what writing the value would do, such as "unbinds the claim", or NULL if it is safe. */
+/* Returns what writing the value would do, such as "replaces a volume", or NULL if it is safe. */
 const char *data_loss_find(struct reply *reply, const struct key_report *report,
 			   struct bytes value);
 /* Fails the reply and returns false, unless the value is safe or the user has accepted the loss. */

@@ -58,7 +58,6 @@ static void print_item(const char *text)
 	}
 }
 
-/* A change is printed at once, so that an error appears below the step that caused it. */
 bool setup_enables_events(const struct setup *setup, bool is_new)
 {
 	const struct config_origin *origin = &setup->config.origins[CONFIG_sync_events];
@@ -68,6 +67,7 @@ bool setup_enables_events(const struct setup *setup, bool is_new)
 	return origin->drop_in && !strcmp(origin->drop_in, SETUP_DROP_IN);
 }
 
+/* A change is printed at once, so that an error appears below the step that caused it. */
 void setup_say(struct setup *setup, enum setup_list list, const char *format, ...)
 {
 	char text[SENTENCE_BYTES];
