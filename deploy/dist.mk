@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # What is given to others: `make dist`, `make deb`.  Included by the Makefile.
 
-.PHONY: dist deb pages test-deploy demo-kind test-kind
+.PHONY: dist deb pages test-deploy kind demo-kind test-kind
 
 DIST_ARCH := $(or $(ARCH),amd64 arm64)
 DIST_VERSION := $(shell sed -n 's/^.define KEDGE_VERSION "\(.*\)"/\1/p' shim/base/version.h)
@@ -32,11 +32,18 @@ test-deploy: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all
 	@tests/deploy/run.sh
 
+# A kind cluster on kedge: make kind CLUSTER=cloud ROLE=hub.  A node lacks this system's libraries.
+kind:
+	@deploy/deps.sh build
+	@$(MAKE) --no-print-directory -j$(JOBS) $(OUT)/kedge-static
+	@deploy/kind/create.sh $(OUT)/kedge-static '$(or $(CLUSTER),berlin)' '$(or $(ROLE),site)' $(KIND_FLAGS)
+
 # Two Kubernetes clusters in containers, on kedge: the test tells its story, so the demonstration is the test.
 demo-kind: deps
 	@tests/kube/kind/run.sh $(if $(KEEP),--keep)
 
-# The demonstration also builds the release files that the test of the Helm chart needs.
+# The test of the Helm chart needs the release files.
 test-kind: deps
 	@tests/kube/kind/run.sh
+	@deploy/dist.sh $(DIST_VERSION) $$(dpkg --print-architecture)
 	@tests/kube/kind/chart/run.sh build/dist/$(DIST_VERSION)

@@ -1,6 +1,6 @@
 # A kind cluster that uses kedge as its datastore. kedge runs under systemd inside the node.
-# Run `kind create cluster --config common/kind/cluster.yaml` in build/dist/VERSION, after `make dist`.
-# On arm64, replace amd64 with arm64 in the first hostPath.
+# `make kind` uses this file. With the release files, run `kind create cluster --config common/kind/cluster.yaml` in
+# build/dist/VERSION instead; on arm64, replace amd64 with arm64 in the first hostPath.
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 nodes:

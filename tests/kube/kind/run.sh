@@ -15,9 +15,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 
 usage() {
 	cat <<'TEXT'
-usage: run.sh [--bundle FOLDER] [--keep] | run.sh --remove
+usage: run.sh [--keep] | run.sh --remove
 
-  --bundle  the directory build/dist/VERSION of an earlier build
   --keep    keep both clusters running afterwards, and say how to reach them
   --remove  remove what --keep or a killed run left, and nothing else
 
@@ -28,13 +27,9 @@ TEXT
 NETWORK=kedge-kind-wan
 SITE_NODE=kedge-berlin-control-plane HUB_NODE=kedge-cloud-control-plane
 SYNC_PORT=2390
-keep='' remove='' bundle=''
+keep='' remove=''
 while [ $# -gt 0 ]; do
 	case $1 in
-	--bundle)
-		bundle=$(cd "${2:?names a folder}" && pwd)
-		shift
-		;;
 	--keep) keep=yes ;;
 	--remove) remove=yes ;;
 	-h | --help)
@@ -117,13 +112,6 @@ work=$(mktemp -d "${TMPDIR:-/tmp}/kedge-kind.XXXXXX")
 printf '%s\n%s\n' "$work" "$had_kind_network" >"$left"
 # shellcheck source=tests/lib/story.sh
 . "$root/tests/lib/story.sh"
-arch=$(dpkg --print-architecture)
-if [ -z "$bundle" ]; then
-	say "building the static kedge"
-	version=$(sed -n 's/^.define KEDGE_VERSION "\(.*\)"/\1/p' "$root/shim/base/version.h")
-	"$root/deploy/dist.sh" "$version" "$arch" >"$work/dist.log" 2>&1 || die "make dist fails; see $work/dist.log"
-	bundle=$root/build/dist/$version
-fi
 trap cleanup EXIT
 trap 'exit 130' INT TERM HUP
 mkdir "$work/bin"
@@ -151,7 +139,7 @@ is() { # EXPECTED COMMAND...
 
 begun=$SECONDS
 tell "A cluster at the edge: kubeadm, a kubelet, and kedge where etcd would be."
-check "kind creates it and the node is ready" cluster kedge-berlin 10.96.0.0/16 common/kedge.yaml
+check "kind creates it and the node is ready" cluster kedge-berlin 10.96.0.0/16 site
 runs_on_kedge() {
 	docker exec "$SITE_NODE" systemctl show -P StatusText kedge && ! docker exec "$SITE_NODE" pgrep -x etcd &&
 		docker exec "$SITE_NODE" grep -e --etcd-servers=https://127.0.0.1:2379 /etc/kubernetes/manifests/kube-apiserver.yaml
@@ -194,8 +182,7 @@ check "and serve" within 60 is "hello from the edge" page
 # --- the cloud ------------------------------------------------------------------------------------------
 
 tell "A second cluster, in the cloud. Its kedge is a hub as well."
-{ cat "$bundle/common/kedge.yaml"; echo "sync-listen: 0.0.0.0:$SYNC_PORT"; } >"$work/hub.yaml"
-check "kind creates it and the node is ready" cluster kedge-cloud 10.97.0.0/16 "$work/hub.yaml"
+check "kind creates it and the node is ready" cluster kedge-cloud 10.96.0.0/16 hub
 
 tell "A network between the two, and the edge joins with one token."
 docker network create --internal $NETWORK >/dev/null
@@ -211,10 +198,14 @@ even() {
 }
 check "both say that they are even" within 120 even
 
-tell "The cloud gets an apiserver for the twin: one more static pod."
-docker exec -i "$HUB_NODE" sh -s berlin $TWIN_PORT <"$bundle/common/kind/twin-apiserver.sh"
+tell "The cloud starts an API server for the twin."
+check "one command lists the edge's node" is "node/$SITE_NODE" \
+	docker exec "$HUB_NODE" sh -c 'kedge twin berlin -- kubectl get nodes -o name 2>/dev/null'
+docker exec "$HUB_NODE" systemd-run --quiet --service-type notify kedge twin berlin --serve --dir /var/lib/twin \
+	--address 127.0.0.1:$TWIN_PORT --bind-address 0.0.0.0
 port=$(docker port "$HUB_NODE" $TWIN_PORT)
-sed "s#server: .*#server: https://$port#" "$work/kedge-cloud.conf" >"$work/twin.conf"
+docker exec "$HUB_NODE" kubectl --kubeconfig /var/lib/twin/admin.conf config view --flatten |
+	sed "s#server: .*#server: https://$port#" >"$work/twin.conf"
 check "it answers" within 180 twin get --raw /readyz
 
 # What travels (docs/reference/sync-rules.md), as kubectl shows it on either side.

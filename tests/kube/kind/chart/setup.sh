@@ -38,7 +38,7 @@ prepare_cluster() {
 		docker network inspect kind >/dev/null 2>&1 || touch "$work/owns-network"
 		engine_prepare "$image" "$work/bin"
 		{ cat "$bundle/common/kedge.yaml" && printf 'pod-access: all\npod-access-namespaces: default\n'; } >"$work/berlin.yaml"
-		cluster $CLUSTER 10.96.0.0/16 "$work/berlin.yaml" || die "kind cannot create the cluster"
+		cluster $CLUSTER 10.96.0.0/16 site "$work/berlin.yaml" || die "kind cannot create the cluster"
 	fi
 	node_ip=$(docker inspect -f '{{.NetworkSettings.Networks.kind.IPAddress}}' $NODE) || die "the node is missing"
 	issuer=https://$node_ip:5556
