@@ -47,7 +47,7 @@
   - --bind-address=0.0.0.0
   {{- if not $server.site }}
   - --service-cluster-ip-range={{ $server.serviceRange }}
-  - --listen-metrics-urls=http://0.0.0.0:2395
+  - --listen-metrics-urls=http://:2395
   {{- if $values.hub.rules }}
   - --sync-rules=/etc/kedge/rules.yaml
   {{- end }}

@@ -1,12 +1,13 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */}}
 {{- /* The paths are those of the package, so kedge's commands need no flags. The datastore has no network port. */}}
+{{- /* An address without a host listens on IPv4 and IPv6. */}}
 {{- define "kedge.config" -}}
 data-dir: /var/lib/kedge/data
 listen-client-urls: unix:///run/kedge/kedge.sock
 advertise-client-urls: unix:///run/kedge/kedge.sock
-listen-metrics-urls: http://0.0.0.0:2381
+listen-metrics-urls: http://:2381
 listen-admin-urls: http://127.0.0.1:2391
-sync-listen: 0.0.0.0:2390
+sync-listen: ":2390"
 {{- with .Values.hub.advertise }}
 sync-advertise: {{ join "," . | quote }}
 {{- end }}
