@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define USUAL "/registry/"
+#define HEARTBEATS "masterleases/" /* They expire when their apiserver stops. */
 #define PARTS_MAX 1000 /* first parts of keys: a store with more is somebody else's */
 #define NESTED_DEPTH_MAX 6 /* parts of a prefix */
 #define NESTED_STEPS_MAX 1000 /* directories and keys that one search visits */
@@ -24,7 +25,8 @@ struct look { /* at a store */
 	size_t object_count;
 	bool has_usual; /* objects below /registry/ */
 	bool has_keys;
-	int steps; /* of find_nested() */
+	int steps;	      /* of find_nested() */
+	bool needs_heartbeat; /* find_nested() accepts any prefix, but only a running apiserver */
 	enum err e;
 };
 
@@ -120,8 +122,10 @@ static bool find_nested(struct look *look, const char *folder, int depth,
 	char next[REGISTRY_NESTED_BYTES];
 
 	snprintf(next, sizeof(next), "%s", folder);
-	if (depth > 1 && (has_below(look, folder, "masterleases/") ||
-			  has_below(look, folder, "ranges/servicenodeports"))) {
+	if (look->needs_heartbeat
+		    ? depth && has_below(look, folder, HEARTBEATS)
+		    : depth > 1 && (has_below(look, folder, HEARTBEATS) ||
+				    has_below(look, folder, "ranges/servicenodeports"))) {
 		memcpy(ret_home, next, sizeof(next));
 		return true;
 	}
@@ -331,6 +335,29 @@ static void judge_rule_file(struct registry *registry, bool names_prefix)
 	snprintf(registry->remedy, sizeof(registry->remedy), "Remove that line");
 }
 
+/* The engine's records are tied to the known prefix, so a change is only reported. */
+static void check_for_move(struct sync_daemon *daemon, const struct daemon_site *site)
+{
+	struct registry *registry = &daemon->registry;
+	const struct bytes below = registry_below(site);
+	struct look look = {.reader = daemon->reader, .needs_heartbeat = true};
+	char found[REGISTRY_NESTED_BYTES] = "";
+
+	if (daemon_now_ms() < registry->move_ms ||
+	    registry->move_head == store_settled(daemon->store))
+		return;
+	registry->move_ms = daemon_now_ms() + NESTED_SEARCH_MS;
+	registry->move_head = store_settled(daemon->store);
+	snprintf(registry->replicated, sizeof(registry->replicated), "%s%.*s", site->space,
+		 (int)below.size, (const char *)below.data);
+	arena_init(&look.arena, MIB);
+	if (!has_below(&look, registry->replicated, HEARTBEATS))
+		find_nested(&look, "/", 0, found);
+	arena_fini(&look.arena);
+	if (!look.e)
+		memcpy(registry->moved_to, found, sizeof(found));
+}
+
 void registry_tick(struct sync_daemon *daemon)
 {
 	struct registry *registry = &daemon->registry;
@@ -339,6 +366,9 @@ void registry_tick(struct sync_daemon *daemon)
 	if (!site || site->is_replaced)
 		return;
 	judge_rule_file(registry, is_said(daemon, site));
+	if (is_said(daemon, site) ||
+	    (registry->is_sure && (!registry->prefix[0] || site->space[0])))
+		check_for_move(daemon, site);
 	if (is_said(daemon, site))
 		return;
 	if (!registry->is_sure && !site->is_removed &&

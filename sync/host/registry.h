@@ -28,6 +28,10 @@ struct registry {
 	char nested[REGISTRY_NESTED_BYTES]; /* what the last search found; or "" */
 	char why[512];			    /* why no object is replicated; or "" */
 	char remedy[512];		    /* "" unless an apiserver is affected */
+
+	char replicated[REGISTRY_NESTED_BYTES]; /* the prefix that replicates, with its slash */
+	char moved_to[REGISTRY_NESTED_BYTES];	/* another one with a running apiserver; or "" */
+	int64_t move_ms, move_head;		/* of the next and of the last check for that */
 };
 
 /* A site's, before its engine is made. */

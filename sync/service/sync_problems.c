@@ -68,6 +68,16 @@ void sync_problems_add_own(struct sync_daemon *daemon, struct problems *problems
 		problems_report(problems, problem_of(PROBLEM_PREFIX_MISMATCH, registry->remedy),
 				"No Kubernetes object of this site is replicated: %s.",
 				registry->why);
+	else if (registry->moved_to[0])
+		problems_report(
+			problems,
+			problem_of(PROBLEM_PREFIX_MISMATCH,
+				   "Give the API server its earlier --etcd-prefix again. To keep "
+				   "the new one, "
+				   "join the cluster as a new site with an empty data directory."),
+			"The running cluster is not replicated: its API server uses the "
+			"--etcd-prefix %s, but this site replicates %s.",
+			registry->moved_to, registry->replicated);
 	pod_access_add_problem(daemon, problems);
 	add_renewal(daemon, problems);
 	recovery_add_problem(&service_of(daemon)->hub, problems);
