@@ -18,6 +18,7 @@
 
 #define FILE_BYTES_MAX (64 * 1024) /* kubeconfigs have 6 KB */
 #define DEPTH_MAX 3
+#define PLACE_KUBEADM_PKI 1
 #define PLACE_K3S 2
 
 #define KUBEADM                                                                                    \
@@ -36,7 +37,7 @@ static const struct place {
 	const char *mend_ca;
 } places[] = {
 	{"/etc/kubernetes", 0, KUBEADM},
-	{"/etc/kubernetes/pki", DEPTH_MAX, KUBEADM},
+	[PLACE_KUBEADM_PKI] = {"/etc/kubernetes/pki", DEPTH_MAX, KUBEADM},
 	[PLACE_K3S] = {"/var/lib/rancher/k3s/server/tls", DEPTH_MAX, "systemctl restart k3s",
 		       "k3s certificate rotate-ca"},
 	{"/var/lib/rancher/rke2/server/tls", DEPTH_MAX, "systemctl restart rke2-server",
@@ -48,6 +49,7 @@ static const struct place {
 struct reading {
 	struct kube_certificates *found;
 	unsigned place;
+	bool has_external_etcd;		/* kubeadm has no manifest for its own etcd */
 	char bytes[FILE_BYTES_MAX + 1]; /* of the file at hand, ended with NUL */
 };
 
@@ -81,6 +83,9 @@ static void take_pem(struct reading *reading, const char *path, const char *pem,
 		snprintf(certificate.path, sizeof(certificate.path), "%s", path);
 		certificate.expiry_s = timegm(&until);
 		certificate.is_ca = X509_check_ca(x509) != 0;
+		certificate.is_skipped =
+			reading->has_external_etcd && reading->place == PLACE_KUBEADM_PKI &&
+			(strstr(path, "/pki/etcd/") || strstr(path, "/apiserver-etcd-client."));
 		keep(reading, &certificate);
 	}
 	X509_free(x509);
@@ -188,6 +193,8 @@ void kube_certificates_read(const char *root, struct kube_certificates *ret_cert
 	if (!reading)
 		return; /* the next look has them */
 	reading->found = ret_certificates;
+	snprintf(folder, sizeof(folder), "%s/etc/kubernetes/manifests/etcd.yaml", root);
+	reading->has_external_etcd = access(folder, F_OK) && errno == ENOENT;
 	for (unsigned i = 0; i < sizeof(places) / sizeof(*places); i++) {
 		reading->place = i;
 		snprintf(folder, sizeof(folder), "%s%s", root, places[i].folder);
@@ -227,6 +234,12 @@ const char *kube_certificate_mend(const struct kube_certificate *certificate)
 {
 	const struct place *place = &places[certificate->place];
 
+	if (certificate->is_skipped)
+		return "kubeadm does not renew the certificates of an external etcd. Switch the "
+		       "API "
+		       "server to those of kedge, which do not expire, and move the old files "
+		       "away; see "
+		       "\"Migrate a kubeadm cluster\" in the manual's how-to/migrate.md";
 	return certificate->is_ca ? place->mend_ca : place->mend;
 }
 

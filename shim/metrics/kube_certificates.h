@@ -27,7 +27,8 @@ struct kube_certificate {
 	char path[KUBE_PATH_BYTES];
 	int64_t expiry_s;
 	bool is_ca;
-	unsigned place; /* which program's: for kube_certificate_mend() */
+	bool is_skipped; /* by kubeadm, because it belongs to an etcd that is now external */
+	unsigned place;	 /* which program's: for kube_certificate_mend() */
 };
 
 struct kube_certificates {

@@ -70,8 +70,8 @@ static void describe_limit(struct doctor *doctor, struct bytes configured, const
 			     (int)list.size, (const char *)list.data);
 	else
 		findings_say(doctor->findings, FINDING_NOTE, "hub-manages",
-			     "To limit the hub of a k3s site, run `kedge setup k3s --hub-manages "
-			     "NAMESPACES`",
+			     "To limit the hub, run `kedge setup k3s --hub-manages "
+			     "NAMESPACES`, or the same for kubeadm",
 			     "the hub is not limited to applications, so whoever controls it can "
 			     "become root on this site's nodes");
 }

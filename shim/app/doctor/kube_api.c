@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/doctor/kube_api.h"
 
+#include "shim/base/base64.h"
 #include "shim/base/limits.h"
+#include "shim/base/stream.h"
 #include "shim/net/host_port.h"
 #include "shim/net/https_request.h"
 #include "sync/object/object_json.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #define WAIT_MS 4000
 #define RESPONSE_BYTES_MAX ((size_t)8 * MIB) /* the 110 Pods of a node need about 1 MiB */
 #define HTTP_OK 200
 #define KUBEADM_MANIFEST "/etc/kubernetes/manifests/kube-apiserver.yaml"
+#define KUBEADM_KUBECONFIG "/etc/kubernetes/admin.conf"
 #define K0S_KUBECONFIG "/var/lib/k0s/pki/admin.conf"
 
 static void init(struct kube_api *api, const char *unit, const char *directory, const char *ca,
@@ -35,12 +39,45 @@ void kube_api_of_k3s(const struct k3s_server *k3s, struct kube_api *api)
 		snprintf(api->host, sizeof(api->host), "127.0.0.1");
 }
 
+static bool copy_field(const char *kubeconfig, const char *field, int fd)
+{
+	const char *found = strstr(kubeconfig, field);
+	uint8_t pem[HOST_FILE_BYTES];
+	size_t size;
+
+	if (!found)
+		return false;
+	found += strlen(field) + strspn(found + strlen(field), " \"");
+	return base64_decode(pem, bytes_of(found, strcspn(found, "=\" \r\n")), BASE64_STANDARD,
+			     &size) &&
+	       stream_write(fd, bytes_of(pem, size));
+}
+
+/* With kubeadm 1.37, the API server's own client certificate cannot list Pods.  TLS needs the
+ * administrator's certificate as a file, which exists only in memory until the process ends. */
+static void use_kubeadm_admin(struct kube_api *api)
+{
+	char text[HOST_FILE_BYTES];
+	int fd = host_file_read(KUBEADM_KUBECONFIG, text) ? memfd_create("admin", MFD_CLOEXEC) : -1;
+
+	if (fd < 0)
+		return;
+	if (copy_field(text, "client-certificate-data:", fd) &&
+	    copy_field(text, "client-key-data:", fd)) {
+		snprintf(api->cert_file, sizeof(api->cert_file), "/proc/self/fd/%d", fd);
+		memcpy(api->key_file, api->cert_file, sizeof(api->key_file));
+	} else {
+		close(fd);
+	}
+}
+
 bool kube_api_of_other(struct kube_api *api)
 {
 	char url[HOST_VALUE_BYTES];
 
 	if (!access(KUBEADM_MANIFEST, F_OK)) {
 		init(api, "kubelet", "/etc/kubernetes/pki", "ca", "apiserver-kubelet-client");
+		use_kubeadm_admin(api);
 		(void)host_setting_find(KUBEADM_MANIFEST, "bind-address", api->host);
 		(void)host_setting_find(KUBEADM_MANIFEST, "secure-port", api->port);
 		return true;

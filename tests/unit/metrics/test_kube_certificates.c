@@ -149,6 +149,26 @@ static void test_what_ends_first_comes_first_with_its_command(void **state)
 	end(&fixture);
 }
 
+static void test_kubeadm_renews_the_certificates_of_only_its_own_etcd(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	begin(&fixture);
+	put_certificate(&fixture, PKI "/apiserver-etcd-client.crt", 10);
+	put_certificate(&fixture, PKI "/etcd/server.crt", 20);
+	put_certificate(&fixture, PKI "/apiserver.crt", 30);
+	kube_certificates_read(fixture.root, &fixture.found);
+	assert_non_null(strstr(kube_certificate_mend(&fixture.found.soonest[0]), "migrate.md"));
+	assert_non_null(strstr(kube_certificate_mend(&fixture.found.soonest[1]), "migrate.md"));
+	assert_non_null(strstr(kube_certificate_mend(&fixture.found.soonest[2]), "certs renew"));
+
+	write_file(&fixture, "/etc/kubernetes/manifests/etcd.yaml", BYTES_LITERAL("kind: Pod\n"));
+	kube_certificates_read(fixture.root, &fixture.found);
+	assert_non_null(strstr(kube_certificate_mend(&fixture.found.soonest[0]), "certs renew"));
+	end(&fixture);
+}
+
 static void test_other_files_are_left_alone(void **state)
 {
 	struct fixture fixture;
@@ -246,6 +266,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_what_ends_first_comes_first_with_its_command),
+		cmocka_unit_test(test_kubeadm_renews_the_certificates_of_only_its_own_etcd),
 		cmocka_unit_test(test_other_files_are_left_alone),
 		cmocka_unit_test(test_the_last_ones_are_left_out_of_many),
 		cmocka_unit_test(test_what_may_not_be_read_is_named_and_the_rest_is_read),
