@@ -5,7 +5,7 @@
 #
 #   configure  installs the configuration, if there is none, and takes over from a static binary
 #   remember   records the running servers, before an upgrade replaces the files
-#   restart    restarts the services, and fails if a recorded server does not return
+#   restart    restarts the services, and fails if a recorded server does not return; disables a new server beside etcd
 #   revert     is like restart, but only the datastore must return
 #   verify     fails if the last upgrade has failed
 #   hand-over  starts the recorded servers for an older package that does not know the record
@@ -51,6 +51,18 @@ configure() {
 may_control_services() { # ACTION
 	[ -z "${DPKG_ROOT:-}" ] && [ -d /run/systemd/system ] || return 1
 	[ ! -x /usr/sbin/policy-rc.d ] || /usr/sbin/policy-rc.d kedge.service "$1" || [ $? != 101 ]
+}
+
+# kedge.socket opens its port early in a boot, so it would keep the cluster's etcd from starting.
+yield_to_etcd() {
+	[ -z "${DPKG_ROOT:-}" ] && [ -d /run/systemd/system ] || return 0
+	grep -qs '^listen-client-urls:.*:2379' /etc/kedge/kedge.yaml || return 0
+	! systemctl --quiet is-active kedge.socket kedge.service || return 0
+	is_enabled kedge.socket || is_enabled kedge.service || return 0
+	[ -e /etc/kubernetes/manifests/etcd.yaml ] || grep -qs ':094B 0*:0000 0A' /proc/net/tcp /proc/net/tcp6 || return 0
+	systemctl --quiet disable kedge.socket kedge.service
+	say "kedge is neither started nor enabled, because etcd or another program uses port 2379."
+	say "To replace etcd, see /usr/share/doc/kedge/docs/how-to/migrate.md."
 }
 
 # units STATES LINE : prints the package's units in these states whose file has such a line, including instances.
@@ -177,7 +189,10 @@ remove() {
 case ${1:-} in
 configure) configure ;;
 remember) if may_control_services restart; then remember; fi ;;
-restart | revert) if may_control_services restart; then restart "$1"; fi ;;
+restart | revert)
+	yield_to_etcd
+	if may_control_services restart; then restart "$1"; fi
+	;;
 verify) if [ -e $record ] || is_self_installed; then fail; fi ;;
 hand-over) if may_control_services start; then hand_over; fi ;;
 remove) remove ;;
