@@ -168,7 +168,7 @@ static void print_token(struct site_task *task, struct bytes token, const char *
 	fprintf(stderr,
 		"This token is valid for %s and works once. On the site, run this command and\n"
 		"paste the token when it asks:\n\n    kedge join -\n\n"
-		"On a new machine for k3s, run `kedge setup k3s -` instead.\n"
+		"On a new machine, run `kedge setup k3s -` or `kedge setup kubeadm -` instead.\n"
 		"If the site does not use the installed service, add its --data-dir.\n",
 		valid);
 	if (!strcmp(task->call->command, "site replace"))

@@ -8,10 +8,67 @@
 #include "shim/app/upkeep/upkeep.h"
 #include "sync/enrol/machine_name.h"
 
+#define SITE_FLAGS \
+	FLAG("--virtual-ip", "IP", \
+	     "Form a pair whose Kubernetes API has this address. Choose a free " \
+	     "IPv4 address in the network of both machines."), \
+	FLAG("--vrrp-id", "NUMBER", \
+	     "The VRRP ID of the virtual IP, from 1 to 255. Default: the last " \
+	     "number of that address.", \
+	     .kind = FLAG_NUMBER, .least = 1, .most = UINT8_MAX), \
+	FLAG("--witness", "HOST:PORT|hub|none", \
+	     "The witness of the pair. Default: the hub, if there is one."), \
+	FLAG("--witness-token-file", "FILE", \
+	     "Read the witness's registration token from FILE.", .kind = FLAG_PATH), \
+	FLAG("--address", "IP:PORT[,IP:PORT]", \
+	     "Where the other machine reaches this one. Default: port 2392 of this " \
+	     "machine's address in the network of the virtual IP."), \
+	FLAG("--peer-address", "IP:PORT[,IP:PORT]", \
+	     "The other machine's new address, if the two do not find each other " \
+	     "through the virtual IP."), \
+	FLAG("--policy", "safe|available", \
+	     "Whether a machine that reaches neither its peer nor the witness " \
+	     "stops (safe, the default), or serves and risks a split brain " \
+	     "(available).", \
+	     .kind = FLAG_CHOICE), \
+	SWITCH("--flash", \
+	       "Reduce the wear of flash storage: defer Events and heartbeats."), \
+	SWITCH("--metered", "Reduce the idle traffic to the hub."), \
+	SWITCH("--approve-from-hub", "Let operators at the hub approve the " \
+				     "deletions that the site holds."), \
+	SWITCH("--promote-from-hub", "Let operators at the hub promote a machine " \
+				     "of the pair whose peer does not return."), \
+	FLAG("--pod-access", "off|logs|all", \
+	     "Allow kubectl logs through the hub, or also exec, attach, cp and " \
+	     "port-forward. No level restricts kubectl debug. Default: off.", \
+	     .kind = FLAG_CHOICE), \
+	FLAG("--pod-access-namespaces", "LIST", \
+	     "The namespaces that --pod-access opens, or * for all."), \
+	SWITCH("--reset-options", "Turn off those of the previous five options " \
+				  "that you do not repeat."), \
+	FLAG("--hub-manages", "LIST|everything", \
+	     "Limit the hub to unprivileged applications in these namespaces. " \
+	     "Default: everything, which includes root on the machines."), \
+	SWITCH("--trust-twin", "With --hub-manages, let a machine that replaces a " \
+			       "site take all objects from the twin once."), \
+	SWITCH("--replace-member", \
+	       "On the remaining machine of a pair, print a token for a machine " \
+	       "that replaces the lost one."), \
+	FLAG("--name", "NAME", \
+	     "With a token for many sites, join under this name."), \
+	FLAG("--name-from", NAME_SOURCE_CHOICES, \
+	     "With a token for many sites, take the name from this property of the " \
+	     "machine.", \
+	     .kind = FLAG_CHOICE), \
+	FLAG("--timeout", "DURATION", \
+	     "Fail if the hub or the other machine is not replicating for this " \
+	     "long. Default: 2m.", \
+	     .kind = FLAG_DURATION)
+
 const struct command setup_commands[] = {
 	{
 		.name = "setup",
-		.summary = "Install kedge as a server, hub, witness or datastore of k3s",
+		.summary = "Install kedge as a server, hub, witness or datastore of a cluster",
 		.details = "Run these commands as root. Without a package, they first install or "
 			   "upgrade this program, its user, its units and its configuration. They "
 			   "write drop-in files, never overwrite a file that you wrote or edited, "
@@ -60,48 +117,7 @@ const struct command setup_commands[] = {
 			    "# The second machine, with the token from the first\n"
 			    "kedge setup k3s -",
 		.flags = FLAGS(
-			FLAG("--virtual-ip", "IP",
-			     "Form a pair whose Kubernetes API has this address. Choose a free "
-			     "IPv4 address in the network of both machines."),
-			FLAG("--vrrp-id", "NUMBER",
-			     "The VRRP ID of the virtual IP, from 1 to 255. Default: the last "
-			     "number of that address.",
-			     .kind = FLAG_NUMBER, .least = 1, .most = UINT8_MAX),
-			FLAG("--witness", "HOST:PORT|hub|none",
-			     "The witness of the pair. Default: the hub, if there is one."),
-			FLAG("--witness-token-file", "FILE",
-			     "Read the witness's registration token from FILE.", .kind = FLAG_PATH),
-			FLAG("--address", "IP:PORT[,IP:PORT]",
-			     "Where the other machine reaches this one. Default: port 2392 of this "
-			     "machine's address in the network of the virtual IP."),
-			FLAG("--peer-address", "IP:PORT[,IP:PORT]",
-			     "The other machine's new address, if the two do not find each other "
-			     "through the virtual IP."),
-			FLAG("--policy", "safe|available",
-			     "Whether a machine that reaches neither its peer nor the witness "
-			     "stops (safe, the default), or serves and risks a split brain "
-			     "(available).",
-			     .kind = FLAG_CHOICE),
-			SWITCH("--flash",
-			       "Reduce the wear of flash storage: defer Events and heartbeats."),
-			SWITCH("--metered", "Reduce the idle traffic to the hub."),
-			SWITCH("--approve-from-hub", "Let operators at the hub approve the "
-						     "deletions that the site holds."),
-			SWITCH("--promote-from-hub", "Let operators at the hub promote a machine "
-						     "of the pair whose peer does not return."),
-			FLAG("--pod-access", "off|logs|all",
-			     "Allow kubectl logs through the hub, or also exec, attach, cp and "
-			     "port-forward. No level restricts kubectl debug. Default: off.",
-			     .kind = FLAG_CHOICE),
-			FLAG("--pod-access-namespaces", "LIST",
-			     "The namespaces that --pod-access opens, or * for all."),
-			SWITCH("--reset-options", "Turn off those of the previous five options "
-						  "that you do not repeat."),
-			FLAG("--hub-manages", "LIST|everything",
-			     "Limit the hub to unprivileged applications in these namespaces. "
-			     "Default: everything, which includes root on the machines."),
-			SWITCH("--trust-twin", "With --hub-manages, let a machine that replaces a "
-					       "site take all objects from the twin once."),
+			SITE_FLAGS,
 			FLAG("--upgrades", "URL|off",
 			     "Let the hub upgrade kedge to versions from this signed apt "
 			     "repository. Default: off."),
@@ -112,28 +128,40 @@ const struct command setup_commands[] = {
 			     "Use the k3s token in FILE. A machine that replaces a site needs the "
 			     "token of the old one.",
 			     .kind = FLAG_PATH),
-			SWITCH("--replace-member",
-			       "On the remaining machine of a pair, print a token for a machine "
-			       "that replaces the lost one."),
-			FLAG("--name", "NAME",
-			     "With a token for many sites, join under this name."),
-			FLAG("--name-from", NAME_SOURCE_CHOICES,
-			     "With a token for many sites, take the name from this property of the "
-			     "machine.",
-			     .kind = FLAG_CHOICE),
-			FLAG("--timeout", "DURATION",
-			     "Fail if the hub or the other machine is not replicating for this "
-			     "long. Default: 2m.",
-			     .kind = FLAG_DURATION),
 			DRY_RUN),
 		.traits = REPORTS,
 		.run = setup_k3s_run,
 	},
 	{
+		.name = "setup kubeadm",
+		.argument = "[TOKEN|-]",
+		.summary = "Join a hub, form a pair, and write the configuration for kubeadm",
+		.details = "Run this command before `kubeadm init` or `kubeadm join`. It writes "
+			   "/etc/kedge/kubeadm.yaml, and does not run kubeadm. Tokens, pairs and "
+			   "later runs work as with `kedge setup k3s`. The token of a pair also "
+			   "gives both machines the same CA for kedge's client port.\n"
+			   "Upgrades from the hub are not available with kubeadm.",
+		.examples = "# A single machine without a hub\n"
+			    "kedge setup kubeadm\n"
+			    "# The first machine of a pair, with the token from the hub\n"
+			    "kedge setup kubeadm - --virtual-ip 10.0.0.10\n"
+			    "# The second machine, with the token from the first\n"
+			    "kedge setup kubeadm -",
+		/* The command accepts the flags of k3s only to say why they do not apply. */
+		.flags = FLAGS(SITE_FLAGS, FLAG("--upgrades", "URL", NULL),
+			       FLAG("--upgrade-key", "FILE", NULL),
+			       FLAG("--k3s-token-file", "FILE", NULL), DRY_RUN),
+		.traits = REPORTS,
+		.run = setup_kubeadm_run,
+	},
+	{
 		.name = "setup server",
 		.summary = "Install or upgrade this program, and start the server",
-		.details = "The command keeps the configuration, so it also upgrades a hub or a "
-			   "site. It fails if a service does not start again.",
+		.details =
+			"The command keeps the configuration, so it also upgrades a hub or a "
+			"site. It enables nightly snapshots and the checks of the machine, unless "
+			"their timers are masked. It fails if a service does not start again. If "
+			"another program uses port 2379, the command only installs kedge.",
 		.examples = "kedge setup server",
 		.flags = FLAGS(DRY_RUN),
 		.traits = REPORTS,

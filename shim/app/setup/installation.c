@@ -17,6 +17,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/xattr.h>
@@ -304,13 +305,41 @@ bool installation_apply(struct setup *setup, const char *service)
 	return !installation->has_record || installation_remove(setup);
 }
 
+bool installation_meets_etcd(const struct setup *setup)
+{
+	const struct sockaddr_in port = {.sin_family = AF_INET,
+					 .sin_port = htons(2379),
+					 .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	bool is_taken;
+	int fd;
+
+	if (!setup->has_systemd || !strstr(setup->config.listen_client_urls, ":2379") ||
+	    unit_is_active(setup, "kedge.socket") || unit_is_active(setup, "kedge"))
+		return false;
+	fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return false;
+	is_taken = !setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) &&
+		   bind(fd, (const struct sockaddr *)&port, sizeof(port)) && errno == EADDRINUSE;
+	close(fd);
+	return is_taken;
+}
+
+bool installation_apply_stopped(struct setup *setup)
+{
+	return installation_apply(setup, "kedge.service") && create_configuration(setup);
+}
+
 bool installation_apply_server(struct setup *setup)
 {
-	if (!installation_apply(setup, "kedge.service") || !create_configuration(setup))
+	if (installation_meets_etcd(setup))
+		return setup_fail(ETCD_PORT_IS_TAKEN
+				  ". If that is the cluster's etcd, see " SETUP_MANUAL
+				  "how-to/migrate.md");
+	if (!installation_apply_stopped(setup))
 		return false;
-	if (setup->installation.is_foreign)
-		return true;
-	if (!unit_obstacle("kedge.socket") && !unit_enable(setup, "kedge.socket"))
+	if (!setup->installation.is_foreign && !unit_obstacle("kedge.socket") &&
+	    !unit_enable(setup, "kedge.socket"))
 		return false;
 	/* Later steps need the data directory and the certificates of the first start. */
 	return setup->is_dry_run || user_path_exists(setup->config.data_dir) ||

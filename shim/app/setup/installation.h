@@ -15,6 +15,7 @@
  * `systemctl mask` and `systemctl edit --full` can override a unit. */
 #define ATTACHED_UNITS "/etc/systemd/system.attached"
 #define INSTALLATION_PATH_BYTES 64
+#define ETCD_PORT_IS_TAKEN "another program is listening on port 2379"
 
 struct setup;
 
@@ -33,9 +34,15 @@ bool installation_is_foreign(void);
 bool installation_find(struct installation *installation);
 void installation_fini(struct installation *installation);
 
+/* Whether kedge is stopped, and another program has its client port.  An enabled kedge would take
+ * that port at the next boot. */
+bool installation_meets_etcd(const struct setup *setup);
 /* Installs or updates all files, unless the service that the caller needs is masked. */
 bool installation_apply(struct setup *setup, const char *service);
-/* The same, and it starts a new server as a package does. */
+/* The same for the server and its configuration, but it enables nothing. */
+bool installation_apply_stopped(struct setup *setup);
+/* The same, and it starts a new server as a package does.  It fails if another program has the
+ * port. */
 bool installation_apply_server(struct setup *setup);
 /* Restarts the services that still run an earlier program. */
 bool installation_finish(struct setup *setup);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/setup/k3s_config.h"
 
-#include "shim/app/config/embedded_files.h"
 #include "shim/app/doctor/k3s_node.h"
 #include "shim/app/doctor/survey.h"
+#include "shim/app/setup/distribution.h"
 #include "shim/app/setup/k3s_network.h"
 #include "shim/app/setup/programs.h"
 #include "shim/base/small_file.h"
@@ -12,14 +12,10 @@
 #include <string.h>
 
 #define DROP_IN "/etc/rancher/k3s/config.yaml.d/50-kedge.yaml"
-#define MIGRATE "Move the data to kedge first, as " SETUP_MANUAL "how-to/migrate.md describes"
 
-/* A kubelet renews its Lease every 10 s, so a node survives a datastore outage of GRACE_S - 10. */
-#define GRACE_S 25
-#define TOLERATION_S 1
 /* k3s exits if it cannot renew a leader lease in time.  The default is 10 s, which an overloaded
- * API server can need to reconnect after a restart of kedge.  If the holder dies, GRACE_S starts
- * only when the lease has expired, so the two add up to the time until its Pods return. */
+ * API server can need to reconnect after a restart of kedge.  If the holder dies, NODE_GRACE_S
+ * starts only when the lease has expired, so the two add up to the time until its Pods return. */
 #define LEADER_LEASE \
 	"  - leader-elect-renew-deadline=15s\n" \
 	"  - leader-elect-lease-duration=18s\n"
@@ -33,7 +29,7 @@ static bool check_datastore(const struct machine_plan *plan)
 
 	/* The other endpoint is not printed, because it may contain a password. */
 	if (has_endpoint && strcmp(endpoint, plan->endpoint) != 0)
-		return setup_fail("the datastore-endpoint of k3s is not %s. " MIGRATE,
+		return setup_fail("the datastore-endpoint of k3s is not %s. " MIGRATE_FIRST,
 				  plan->endpoint);
 	if (!k3s_embedded_etcd(&plan->k3s, path)) {
 		/* With an endpoint, k3s ignores the file, which a migration leaves in place. */
@@ -41,20 +37,22 @@ static bool check_datastore(const struct machine_plan *plan)
 		if (has_endpoint || !user_path_exists(path))
 			return true;
 	}
-	return setup_fail("k3s already has data of its own in %s. " MIGRATE, path);
+	return setup_fail("k3s already has data of its own in %s. " MIGRATE_FIRST, path);
 }
 
 bool k3s_config_plan(const struct setup *setup, struct machine_plan *plan)
 {
-	const char *url = strstr(setup->config.advertise_client_urls, "https://");
+	struct control_plane *kube = &plan->control_plane;
 
-	if (!url || setup->config.cert_dir[0] != '/' || strchr(setup->config.cert_dir, '\''))
-		return setup_fail(SERVICE_CONFIG_FILE
-				  " needs an absolute cert-dir and an https URL in "
-				  "advertise-client-urls, as in `kedge setup show kedge.yaml`");
-	snprintf(plan->endpoint, sizeof(plan->endpoint), "%.*s", (int)strcspn(url, ", "), url);
+	(void)setup;
 	plan->k3s = k3s_server_of("k3s");
-	k3s_node_name(plan->node_name);
+	k3s_node_name(kube->node_name);
+	(void)k3s_setting("k3s", "https-listen-port", kube->port);
+	snprintf(kube->client, sizeof(kube->client), "%s/server/tls/client-admin",
+		 plan->k3s.data_dir);
+	snprintf(kube->manifest_dir, sizeof(kube->manifest_dir), "%s/server/manifests",
+		 plan->k3s.data_dir);
+	snprintf(kube->state_dir, sizeof(kube->state_dir), "%s", plan->k3s.data_dir);
 	return check_datastore(plan);
 }
 
@@ -97,7 +95,7 @@ bool k3s_runs_with(const struct managed_files *files)
 /* --- files ------------------------------------------------------------------------------------ */
 
 /* A key that ends with "+" appends to the list of the files that k3s has read before. */
-static void describe_pair(struct setup *setup, struct managed_file *file)
+static void describe_pair(struct managed_file *file)
 {
 	managed_file_print(file,
 			   "kube-apiserver-arg+:\n"
@@ -107,14 +105,7 @@ static void describe_pair(struct setup *setup, struct managed_file *file)
 			   "kube-controller-manager-arg+:\n" LEADER_LEASE
 			   "  - node-monitor-grace-period=%ds\n"
 			   "  - node-monitor-period=1s\n",
-			   TOLERATION_S, GRACE_S);
-	setup_say(setup, SETUP_CHOICES,
-		  "Kubernetes replaces the Pods of a machine that has been silent for %d s, "
-		  "instead of about six minutes. A slow reboot therefore moves them too. Pods of "
-		  "StatefulSets wait for their machine, and Pods that exist already keep the long "
-		  "delay. A moved Pod needs its image, so set spec.images in your Placements to "
-		  "keep every image on both machines.",
-		  GRACE_S + TOLERATION_S);
+			   NODE_TOLERATION_S, NODE_GRACE_S);
 }
 
 static void describe_no_elections(struct setup *setup, struct managed_file *file,
@@ -133,19 +124,6 @@ static void describe_no_elections(struct setup *setup, struct managed_file *file
 		  "The leader elections of Kubernetes are off, as with the SQLite of k3s, which "
 		  "avoids most idle writes. This must therefore be the only k3s server, until you "
 		  "repeat the command with --virtual-ip and restart k3s.");
-}
-
-/* k3s applies the files in its directory of manifests. */
-static void describe_pod_access(const struct machine_plan *plan, struct managed_files *files)
-{
-	char path[K3S_PATH_BYTES];
-	struct managed_file *file;
-
-	snprintf(path, sizeof(path), "%s/server/manifests/kedge-pod-access.yaml",
-		 plan->k3s.data_dir);
-	file = managed_files_add(files, path, NULL);
-	if (plan->options.pod_access)
-		managed_file_print(file, "%s", embedded_file_text("pod-access.yaml"));
 }
 
 static void describe_unit(const char *directory, struct managed_file *unit)
@@ -188,12 +166,11 @@ bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,
 	if (!k3s_network_describe(setup, plan, file, unit))
 		return false;
 	if (plan->options.virtual_ip)
-		describe_pair(setup, file);
+		describe_pair(file);
 	else
 		describe_no_elections(setup, file, unit);
 	managed_file_print(managed_files_add(files, K3S_GUARD_FILE, NULL), "%.*s",
 			   (int)file->text.size, (const char *)buffer_bytes(&file->text).data);
-	describe_pod_access(plan, files);
 	return true;
 }
 

@@ -7,7 +7,7 @@
 
 #include "shim/app/setup/machine_plan.h"
 
-/* Fills in the plan's server, node name and endpoint.  Fails if k3s has another datastore. */
+/* Fills in the plan's k3s server and control plane.  Fails if k3s has another datastore. */
 bool k3s_config_plan(const struct setup *setup, struct machine_plan *plan);
 /* Adds the files of k3s, and says what their settings cost. */
 bool k3s_config_describe(struct setup *setup, const struct machine_plan *plan,

@@ -12,7 +12,7 @@
 
 #define RULE_FILE "/etc/kedge/hub-limit.yaml"
 #define DROP_IN SERVICE_CONFIG_FILE ".d/50-hub-limit.yaml"
-#define MANIFEST "%s/server/manifests/kedge-namespace-%.*s.yaml"
+#define MANIFEST "%s/kedge-namespace-%.*s.yaml"
 
 /* --- the gate --------------------------------------------------------------------------------- */
 
@@ -89,7 +89,7 @@ static void describe_namespace(const struct machine_plan *plan, struct bytes nam
 	const int size = (int)name.size;
 	char path[PATH_MAX];
 
-	snprintf(path, sizeof(path), MANIFEST, plan->k3s.data_dir, size, text);
+	snprintf(path, sizeof(path), MANIFEST, plan->control_plane.manifest_dir, size, text);
 	managed_file_print(managed_files_add(files, path, NULL),
 			   "apiVersion: v1\n"
 			   "kind: Namespace\n"
@@ -115,7 +115,7 @@ static void describe_namespaces(struct setup *setup, const struct machine_plan *
 	while (list.size)
 		describe_namespace(plan, slice_cut(&list, ','), files);
 	needed = files->count;
-	snprintf(pattern, sizeof(pattern), MANIFEST, plan->k3s.data_dir, 1, "*");
+	snprintf(pattern, sizeof(pattern), MANIFEST, plan->control_plane.manifest_dir, 1, "*");
 	(void)glob(pattern, 0, NULL, &old);
 	for (size_t i = 0; i < old.gl_pathc && files->count < MANAGED_FILES_MAX; i++)
 		if (!managed_files_text(files, old.gl_pathv[i]).size)

@@ -2,8 +2,7 @@
 #include "shim/app/setup/machine_plan.h"
 
 #include "shim/app/cli/paste.h"
-#include "shim/app/setup/k3s_config.h"
-#include "shim/app/setup/k3s_token.h"
+#include "shim/app/setup/distribution.h"
 #include "shim/app/setup/pair_changes.h"
 #include "shim/app/setup/pair_steps.h"
 #include "shim/base/pasted.h"
@@ -12,6 +11,9 @@
 #include "sync/object/object_json.h"
 
 #include <string.h>
+
+static const struct setup_distribution *const distributions[] = {&distribution_k3s,
+								 &distribution_kubeadm, NULL};
 
 static bool is_whole(struct bytes text)
 {
@@ -46,7 +48,7 @@ static bool take_hub_token(const struct setup *setup, struct bytes text, struct 
 static bool take_token(const struct setup *setup, struct machine_plan *plan)
 {
 	struct bytes text =
-		paste_read(setup->call->argument, "kedge site add` or `kedge setup k3s", is_whole);
+		paste_read(setup->call->argument, "kedge site add` or `kedge setup", is_whole);
 	struct pasted_payload payload;
 	enum pasted found = pasted_decode(text, SETUP_TOKEN_PREFIX, &payload);
 
@@ -54,10 +56,15 @@ static bool take_token(const struct setup *setup, struct machine_plan *plan)
 		return take_hub_token(setup, text, plan);
 	if (found == PASTED_WHOLE)
 		plan->setup_token = json_loadb((const char *)payload.data, payload.size, 0, NULL);
-	if (json_unpack_ex(plan->setup_token, NULL, JSON_VALIDATE_ONLY, "{s{ss} ss ss ss}",
-			   "options", "virtual-ip", "pair-token", "k3s-token", "node-name"))
+	if (json_unpack_ex(plan->setup_token, NULL, JSON_VALIDATE_ONLY, "{s{ss} ss ss}", "options",
+			   "virtual-ip", "pair-token", "node-name"))
 		return setup_fail("characters of the token are missing or changed. To print the "
-				  "token again, run `kedge setup k3s` on the other machine");
+				  "token again, run `kedge %s` on the other machine",
+				  setup->call->command);
+	if (!json_object_get(plan->setup_token, plan->distribution->secret_name))
+		return setup_fail(
+			"the token is not from `kedge %s`. Use the same command on both machines",
+			setup->call->command);
 	plan->pair_token = bytes_of_string(object_json_text(plan->setup_token, "pair-token"));
 	return true;
 }
@@ -104,7 +111,33 @@ static bool choose_events(const struct setup *setup, struct machine_plan *plan)
 	plan->options.writes_events = setup_enables_events(
 		setup, plan->setup_token
 			       ? json_is_true(json_object_get(plan->setup_token, "events"))
-			       : !user_path_exists(K3S_CONFIG_DROP_IN) && !plan->is_member);
+			       : !user_path_exists(K3S_CONFIG_DROP_IN) &&
+					 !user_path_exists(plan->distribution->marker_file) &&
+					 !plan->is_member);
+	return true;
+}
+
+/* Messages of the server and the checks name the command for k3s, so this one corrects them. */
+static bool check_distribution(const struct machine_plan *plan)
+{
+	for (const struct setup_distribution *const *other = distributions; *other; other++)
+		if (*other != plan->distribution && user_path_exists((*other)->marker_file))
+			return setup_fail(
+				"this machine was set up for %s, so use `kedge setup %s` with the "
+				"same options. To change the distribution, delete %s first",
+				(*other)->name, (*other)->name, (*other)->marker_file);
+	return true;
+}
+
+static bool choose_endpoint(const struct setup *setup, struct machine_plan *plan)
+{
+	const char *url = strstr(setup->config.advertise_client_urls, "https://");
+
+	if (!url || setup->config.cert_dir[0] != '/' || strchr(setup->config.cert_dir, '\''))
+		return setup_fail(SERVICE_CONFIG_FILE
+				  " needs an absolute cert-dir and an https URL in "
+				  "advertise-client-urls, as in `kedge setup show kedge.yaml`");
+	snprintf(plan->endpoint, sizeof(plan->endpoint), "%.*s", (int)strcspn(url, ", "), url);
 	return true;
 }
 
@@ -113,15 +146,16 @@ bool machine_plan_make(struct setup *setup, struct machine_plan *plan)
 	if (setup->config.sync_listen[0])
 		return setup_fail(
 			"this machine is a hub. Run the command on a machine of the site");
-	return k3s_config_plan(setup, plan) &&
+	plan->control_plane = (struct control_plane){.port = "6443"};
+	return check_distribution(plan) && choose_endpoint(setup, plan) &&
 	       (!setup->call->argument || take_token(setup, plan)) &&
-	       pair_steps_load(setup, plan) &&
+	       plan->distribution->plan(setup, plan) && pair_steps_load(setup, plan) &&
 	       site_options_load(setup, json_object_get(plan->setup_token, "options"),
 				 plan->is_member, &plan->options) &&
 	       choose_events(setup, plan) &&
 	       upgrade_consent_load(setup, plan->setup_token, &plan->upgrades) &&
 	       check_flags(setup, plan) && pair_steps_plan(setup, plan) &&
-	       pair_changes_plan(setup, plan) && k3s_token_choose(setup, plan);
+	       pair_changes_plan(setup, plan);
 }
 
 void machine_plan_fini(struct machine_plan *plan)

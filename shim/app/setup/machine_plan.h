@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* machine_plan.h - what `kedge setup k3s` will do, from its token, its flags and the machine.
+/* machine_plan.h - what the set-up of a site will do, from its token, its flags and the machine.
  *
- * Ownership: zero the plan, and end with machine_plan_fini().  Threads and errors: see setup.h. */
+ * Ownership: zero the plan and set its distribution, and end with machine_plan_fini().
+ * Threads and errors: see setup.h. */
 #ifndef SHIM_APP_SETUP_MACHINE_PLAN_H
 #define SHIM_APP_SETUP_MACHINE_PLAN_H
 
@@ -12,6 +13,7 @@
 #include "shim/pair/state.h"
 
 struct machine_plan {
+	const struct setup_distribution *distribution;
 	struct site_options options;
 	struct upgrade_consent upgrades;
 	struct virtual_ip ip;
@@ -27,9 +29,10 @@ struct machine_plan {
 	const char *witness;		/* of a pair: HOST:PORT, "hub" or "none" */
 	char address[HOST_VALUE_BYTES]; /* for the replication link */
 
-	struct k3s_server k3s;
-	char node_name[HOST_VALUE_BYTES];
-	char endpoint[HOST_VALUE_BYTES];  /* of kedge, for k3s */
+	char endpoint[HOST_VALUE_BYTES]; /* of kedge, for the API server */
+	struct control_plane control_plane;
+
+	struct k3s_server k3s;		  /* This field and the next two are only for k3s. */
 	char k3s_token[HOST_VALUE_BYTES]; /* "": k3s generates its own */
 	bool uses_token_file;		  /* k3s reads K3S_TOKEN_FILE */
 };

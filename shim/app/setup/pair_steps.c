@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/setup/pair_steps.h"
 
-#include "shim/app/doctor/k3s_node.h"
+#include "shim/app/setup/distribution.h"
 #include "shim/app/setup/k3s_config.h"
 #include "shim/app/setup/programs.h"
 #include "shim/base/pasted.h"
@@ -66,15 +66,17 @@ static bool check_joining(const struct setup *setup, struct machine_plan *plan)
 		return !strcmp(plan->member.key, invited.key) ||
 		       setup_fail("this machine already belongs to a pair, and the token is for a "
 				  "new member. Run `kedge pair status` to see the pair");
-	if (!strcasecmp(plan->node_name, object_json_text(plan->setup_token, "node-name")))
+	if (!strcasecmp(plan->control_plane.node_name,
+			object_json_text(plan->setup_token, "node-name")))
 		return setup_fail("both machines have the name %s, but Kubernetes needs different "
 				  "node names. Change the host name of this machine",
-				  plan->node_name);
+				  plan->control_plane.node_name);
 	if (setup->site[0] || unused_store_may_have_data(setup->config.data_dir))
-		return setup_fail("%s has data or belongs to a site, but the second machine of a "
-				  "pair must be empty. If the other machine's data should take its "
-				  "place, stop k3s and kedge, and rename that directory and %s",
-				  setup->config.data_dir, plan->k3s.data_dir);
+		return setup_fail(
+			"%s has data or belongs to a site, but the second machine of a "
+			"pair must be empty. If the other machine's data should take its "
+			"place, stop Kubernetes and kedge, and rename that directory and %s",
+			setup->config.data_dir, plan->control_plane.state_dir);
 	plan->member = invited;
 	return true;
 }
@@ -251,13 +253,17 @@ static bool report_token(struct setup *setup, const struct machine_plan *plan)
 {
 	struct buffer token = BUFFER_INIT(PASTED_BYTES_MAX);
 	char pair_token[INVITATION_BYTES_MAX], *text = NULL;
-	json_t *fields;
+	json_t *fields, *secret;
 
 	if (small_file_read(PAIR_TOKEN_FILE, pair_token, sizeof(pair_token)) <= 0)
 		return setup_fail("cannot read " PAIR_TOKEN_FILE);
-	fields = json_pack("{sO ss ss ss sb}", "options", plan->options.json, "pair-token",
-			   pair_token, "k3s-token", plan->k3s_token, "node-name", plan->node_name,
-			   "events", setup->config.sync_events || plan->options.writes_events);
+	secret = plan->distribution->read_secret(setup, plan);
+	if (!secret)
+		return false;
+	fields = json_pack("{sO ss so ss sb}", "options", plan->options.json, "pair-token",
+			   pair_token, plan->distribution->secret_name, secret, "node-name",
+			   plan->control_plane.node_name, "events",
+			   setup->config.sync_events || plan->options.writes_events);
 	if (upgrade_consent_add_to_token(&plan->upgrades, fields))
 		text = json_dumps(fields, JSON_COMPACT | JSON_SORT_KEYS);
 	if (text && pasted_encode(&token, SETUP_TOKEN_PREFIX, bytes_of_string(text)))
@@ -275,7 +281,7 @@ bool pair_steps_finish(struct setup *setup, const struct machine_plan *plan)
 	if (plan->setup_token || (plan->member.others[0][0] && !has_met_peer(&plan->member)))
 		return pair_steps_await_peer(setup, NULL) ||
 		       setup_fail("this machine is not in sync with the other one at %s, so do not "
-				  "start k3s yet. To see why, run `kedge pair status`",
+				  "start Kubernetes yet. To see why, run `kedge pair status`",
 				  plan->member.others[0]);
 	if (plan->is_member && !lacks_peer(&plan->member) &&
 	    !invocation_has(setup->call, "--replace-member")) {
@@ -288,8 +294,9 @@ bool pair_steps_finish(struct setup *setup, const struct machine_plan *plan)
 	if (plan->is_member && !has_valid_token(setup) && !invite_again(setup))
 		return false;
 	setup_say(setup, SETUP_NEXT_STEPS,
-		  "On the other machine, run `kedge setup k3s -` and paste the token that this "
+		  "On the other machine, run `kedge %s -` and paste the token that this "
 		  "command prints last. The token gives full control of the cluster, so keep it "
-		  "secret.");
+		  "secret.",
+		  setup->call->command);
 	return setup->is_dry_run || report_token(setup, plan);
 }

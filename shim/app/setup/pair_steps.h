@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pair_steps.h - the steps of `kedge setup k3s` that form a pair, in the order in which they run.
+/* pair_steps.h - the steps of a set-up that form a pair, in the order in which they run.
  * Each step does nothing if it does not apply to the machine, or has been done.
  *
  * Threads and errors: see setup.h. */

@@ -164,7 +164,7 @@ bool setup_begin_without_server(struct setup *setup, const struct invocation *ca
 		.lists = {json_array(), json_array(), json_array()},
 	};
 	if (geteuid())
-		return setup_fail("this command must run as root");
+		return setup_fail("this command must run as root. Repeat it with sudo");
 	log_set_level(LOG_ERROR);
 	umask(022); /* The service has to read its drop-in file. */
 	setup->lock_fd = open("/etc", O_RDONLY | O_CLOEXEC);

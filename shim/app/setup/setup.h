@@ -57,11 +57,15 @@ void setup_say(struct setup *setup, enum setup_list list, const char *format, ..
 /* Prints the cause and the remedy, and returns false. */
 bool setup_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
+/* Enables the regular checks of the machine, unless their timer is masked. */
+bool setup_enable_checks(struct setup *setup);
+
 int setup_server_run(const struct invocation *call);
 int setup_witness_run(const struct invocation *call);
 int setup_remove_run(const struct invocation *call);
 int setup_show_run(const struct invocation *call);
 int setup_hub_run(const struct invocation *call);
 int setup_k3s_run(const struct invocation *call);
+int setup_kubeadm_run(const struct invocation *call);
 
 #endif

@@ -165,7 +165,8 @@ int setup_hub_run(const struct invocation *call)
 	if (ok) {
 		setup_say(&setup, SETUP_NEXT_STEPS,
 			  "For each site, run `kedge site add NAME --address %s` here. Then run "
-			  "`kedge setup k3s -` at the site, and paste the token.",
+			  "`kedge setup k3s -` or `kedge setup kubeadm -` at the site, and paste "
+			  "the token.",
 			  address);
 		setup_say(&setup, SETUP_NEXT_STEPS,
 			  "Copy " PACKAGED_SNAPSHOT_DIR

@@ -2,8 +2,10 @@
 /* setup_service.c - `kedge setup server`, `witness`, `remove` and `show`. */
 #include "shim/app/cli/verb.h"
 #include "shim/app/config/embedded_files.h"
+#include "shim/app/doctor/survey.h"
 #include "shim/app/machine/k3s_guard.h"
 #include "shim/app/setup/installed_files.h"
+#include "shim/app/setup/nightly_snapshots.h"
 #include "shim/app/setup/program_change.h"
 #include "shim/app/setup/programs.h"
 
@@ -22,12 +24,48 @@ static bool check_program(struct setup *setup)
 			  ", delete those files and repeat the command");
 }
 
+bool setup_enable_checks(struct setup *setup)
+{
+	const char *obstacle = unit_obstacle(CHECK_TIMER);
+
+	if (!obstacle)
+		return unit_bring_up(setup, CHECK_TIMER);
+	setup_say(setup, SETUP_CHOICES,
+		  "Nothing checks whether Kubernetes works, because " CHECK_TIMER " is %s.",
+		  obstacle);
+	return true;
+}
+
+static bool start_server(struct setup *setup)
+{
+	struct managed_files files = {0};
+	bool ok;
+
+	nightly_snapshots_describe(setup, &files);
+	ok = managed_files_check(&files) && installation_apply_server(setup) &&
+	     managed_files_write(setup, &files) && units_reload(setup) &&
+	     unit_bring_up(setup, "kedge") && nightly_snapshots_enable(setup) &&
+	     setup_enable_checks(setup);
+	managed_files_fini(&files);
+	return ok;
+}
+
+/* An operator who prepares a migration needs the program while etcd is still serving. */
+static bool install_beside_etcd(struct setup *setup)
+{
+	setup_say(setup, SETUP_NEXT_STEPS,
+		  "kedge is neither started nor enabled, because " ETCD_PORT_IS_TAKEN
+		  ". See " SETUP_MANUAL "how-to/migrate.md.");
+	return installation_apply_stopped(setup);
+}
+
 int setup_server_run(const struct invocation *call)
 {
 	struct setup setup;
-	const bool ok = setup_begin(&setup, call) && check_program(&setup) &&
-			installation_apply_server(&setup) && unit_bring_up(&setup, "kedge") &&
-			installation_finish(&setup);
+	const bool ok =
+		setup_begin(&setup, call) && check_program(&setup) &&
+		(installation_meets_etcd(&setup) ? install_beside_etcd : start_server)(&setup) &&
+		installation_finish(&setup);
 
 	if (ok && k3s_guard_lacks_program())
 		setup_say(&setup, SETUP_NEXT_STEPS,

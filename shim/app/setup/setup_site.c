@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* setup_k3s.c - `kedge setup k3s`: the order of its steps, and the connection to the hub. */
-#include "shim/app/setup/k3s_config.h"
-#include "shim/app/setup/k3s_network.h"
-#include "shim/app/setup/k3s_token.h"
+/* setup_site.c - `kedge setup k3s` and `kedge setup kubeadm`: the order of their steps, and the
+ * connection to the hub. */
+#include "shim/app/config/embedded_files.h"
+#include "shim/app/setup/distribution.h"
 #include "shim/app/setup/limit_steps.h"
 #include "shim/app/setup/nightly_snapshots.h"
 #include "shim/app/setup/pair_changes.h"
@@ -13,31 +13,30 @@
 #include "shim/base/user_path.h"
 #include "sync/object/object_json.h"
 
-#include <errno.h>
 #include <string.h>
 
 /* The hub advises replacing the site, which would cut off the first machine of a pair. */
 static const struct step_error used_token = {
 	"this token was already used with another key",
 	"another machine has already joined with this token from the hub. The second machine of a "
-	"pair needs the token that begins with \"" SETUP_TOKEN_PREFIX "\". To print it, run `kedge "
-	"setup k3s --virtual-ip IP` on the first machine. If there is no such machine, "
+	"pair needs the token that begins with \"" SETUP_TOKEN_PREFIX "\". To print it, repeat "
+	"the set-up command on the first machine, with --virtual-ip. If there is no such machine, "
 	"see " SETUP_MANUAL "how-to/recover-a-machine.md",
 };
 
-/* k3s creates this directory with mode 0700, but does not change the mode of an existing one. */
-static bool make_server_directory(const struct setup *setup, const struct machine_plan *plan)
+/* k3s creates the parent of its manifests with mode 0700, but keeps the mode of an existing one. */
+static bool make_manifest_parent(const struct setup *setup, const struct machine_plan *plan)
 {
-	char path[K3S_PATH_BYTES];
+	char path[PATH_MAX];
 
-	snprintf(path, sizeof(path), "%s/server", plan->k3s.data_dir);
 	return setup->is_dry_run || !(plan->options.pod_access || plan->options.hub_manages[0]) ||
-	       setup_make_directory(path, 0700);
+	       setup_make_directory(user_path_directory(plan->control_plane.manifest_dir, path),
+				    0700);
 }
 
 static bool install(struct setup *setup, const struct machine_plan *plan)
 {
-	return installation_apply_server(setup) && make_server_directory(setup, plan) &&
+	return installation_apply_server(setup) && make_manifest_parent(setup, plan) &&
 	       managed_files_write(setup, &plan->limit_files);
 }
 
@@ -91,7 +90,8 @@ static bool await_hub(struct setup *setup, const struct machine_plan *plan)
 	if (setup->site[0] && !plan->replaces_site && pair_changes_address(setup, plan))
 		return true;
 	if (kedge_step_await(setup, &status, judge_sync))
-		return limit_steps_restore(setup, plan) && k3s_token_verify(setup, plan);
+		return limit_steps_restore(setup, plan) &&
+		       (!plan->distribution->verify || plan->distribution->verify(setup, plan));
 	if (setup->site[0])
 		return setup_fail(
 			"this machine was already the site %s, so the token was not used, but the "
@@ -99,6 +99,17 @@ static bool await_hub(struct setup *setup, const struct machine_plan *plan)
 			"pass the token to `kedge join --replace -`",
 			setup->site);
 	return setup_fail("the site is not in sync with its hub. To see why, run `kedge status`");
+}
+
+static void describe_pod_access(const struct machine_plan *plan, struct managed_files *files)
+{
+	char path[PATH_MAX];
+	struct managed_file *file;
+
+	snprintf(path, sizeof(path), "%s/kedge-pod-access.yaml", plan->control_plane.manifest_dir);
+	file = managed_files_add(files, path, NULL);
+	if (plan->options.pod_access)
+		managed_file_print(file, "%s", embedded_file_text("pod-access.yaml"));
 }
 
 static bool prepare(struct setup *setup, struct machine_plan *plan, struct managed_files *files)
@@ -110,53 +121,26 @@ static bool prepare(struct setup *setup, struct machine_plan *plan, struct manag
 		setup_say(setup, SETUP_CHOICES,
 			  "There is no hub, so no copy of the data leaves the site. To join one, "
 			  "repeat this command with a token from the hub.");
-	virtual_ip_describe(setup, &plan->ip, plan->k3s.data_dir, files);
-	site_options_describe(setup, &plan->options, files);
+	virtual_ip_describe(setup, &plan->ip, &plan->control_plane, files);
+	site_options_describe(setup, &plan->options, plan->control_plane.port, files);
 	upgrade_consent_describe(setup, &plan->upgrades, files);
 	nightly_snapshots_describe(setup, files);
+	describe_pod_access(plan, files);
+	if (plan->options.virtual_ip)
+		setup_say(
+			setup, SETUP_CHOICES,
+			"Kubernetes replaces the Pods of a machine that has been silent for %d s, "
+			"instead of about six minutes. A slow reboot therefore moves them too. "
+			"Pods of "
+			"StatefulSets wait for their machine, and Pods that exist already keep the "
+			"long "
+			"delay. A moved Pod needs its image, so set spec.images in your Placements "
+			"to "
+			"keep every image on both machines.",
+			NODE_GRACE_S + NODE_TOLERATION_S);
 	return limit_steps_describe(setup, plan, &plan->limit_files) &&
-	       k3s_config_describe(setup, plan, files) && managed_files_check(files) &&
-	       result_check_kedge(setup, files) && result_check_k3s(setup, files) &&
-	       virtual_ip_check_free(setup, plan);
-}
-
-static bool enable_checks(struct setup *setup)
-{
-	const char *obstacle = unit_obstacle(CHECK_TIMER);
-
-	if (!obstacle)
-		return unit_bring_up(setup, CHECK_TIMER);
-	setup_say(setup, SETUP_CHOICES,
-		  "Nothing checks whether Kubernetes works, because " CHECK_TIMER " is %s.",
-		  obstacle);
-	return true;
-}
-
-/* The set-up lets a reinstalled k3s start without its earlier settings.  A run that brings a token
- * is not meant to decide that.  The next start of k3s would replace the only copy of them. */
-static bool settle_lost_settings(struct setup *setup, const struct machine_plan *plan)
-{
-	static const char *const copies[] = {K3S_SAVED_SETTINGS, K3S_SAVED_REGISTRIES};
-	const struct k3s_verdict verdict = k3s_guard_judge(&plan->k3s);
-
-	if (!k3s_is_guarded() || verdict.course != K3S_MUST_NOT_START ||
-	    !user_path_exists(K3S_SAVED_SETTINGS))
-		return true;
-	if (invocation_has(setup->call, "--k3s-token-file"))
-		return setup_fail("the token is accepted, but k3s must not start, because %s. To "
-				  "fix that, %s",
-				  verdict.cause, verdict.remedy);
-	for (size_t i = 0; i < sizeof(copies) / sizeof(*copies); i++) {
-		if (!user_path_exists(copies[i]))
-			continue;
-		setup_say(setup, SETUP_CHANGES,
-			  "Use the current settings of k3s, and keep the earlier ones as "
-			  "%s.replaced-N.",
-			  copies[i]);
-		if (!setup->is_dry_run && !user_path_set_aside(copies[i]))
-			return setup_fail("cannot rename %s: %s", copies[i], strerror(errno));
-	}
-	return true;
+	       plan->distribution->describe(setup, plan, files) &&
+	       result_check_kedge(setup, files) && virtual_ip_check_free(setup, plan);
 }
 
 /* The hub comes first, so that a refused token changes no setting except the hub's limit.  A pair
@@ -164,50 +148,42 @@ static bool settle_lost_settings(struct setup *setup, const struct machine_plan 
 static bool apply(struct setup *setup, const struct machine_plan *plan,
 		  const struct managed_files *files)
 {
+	const struct setup_distribution *distribution = plan->distribution;
+
 	return install_and_join(setup, plan) && pair_steps_join(setup, plan) &&
-	       k3s_token_write(setup, plan) && settle_lost_settings(setup, plan) &&
+	       distribution->write_secret(setup, plan) &&
 	       result_note_stale_server(setup, plan->options.hub_manages[0]) &&
 	       upgrade_consent_prepare(setup, &plan->upgrades) &&
 	       managed_files_write(setup, files) && units_reload(setup) &&
 	       pair_steps_create(setup, plan) && unit_bring_up(setup, "kedge") &&
-	       pair_changes_begin(setup, plan) && k3s_network_apply(setup) &&
-	       await_hub(setup, plan) && pair_steps_finish(setup, plan) &&
+	       pair_changes_begin(setup, plan) &&
+	       (!distribution->restart || distribution->restart(setup)) && await_hub(setup, plan) &&
+	       pair_steps_finish(setup, plan) &&
 	       (plan->options.virtual_ip ? unit_bring_up : unit_retire)(setup, "keepalived") &&
-	       nightly_snapshots_enable(setup) && enable_checks(setup) &&
-	       k3s_enable_renewal(setup) && upgrade_consent_finish(setup, &plan->upgrades) &&
-	       pair_changes_finish(setup, plan);
+	       nightly_snapshots_enable(setup) && setup_enable_checks(setup) &&
+	       distribution->finish(setup, plan, files) &&
+	       upgrade_consent_finish(setup, &plan->upgrades) && pair_changes_finish(setup, plan);
 }
 
-static void say_next_steps(struct setup *setup, const struct machine_plan *plan,
-			   const struct managed_files *files)
+static int run(const struct invocation *call, const struct setup_distribution *distribution)
 {
-	if (setup->restarts_k3s || k3s_runs_with(files))
-		return;
-	if (unit_is_active(setup, "k3s")) {
-		setup_say(setup, SETUP_NEXT_STEPS,
-			  "Run `systemctl restart k3s`, so that k3s reads its new settings.");
-		return;
-	}
-	setup_say(setup, SETUP_NEXT_STEPS,
-		  "Install or start the k3s server on this machine. It needs no options.");
-	if (!plan->setup_token)
-		setup_say(setup, SETUP_NEXT_STEPS,
-			  "When k3s is running, copy %s/server/token to a safe place. You cannot "
-			  "restore the cluster on a new machine without that file.",
-			  plan->k3s.data_dir);
-}
-
-int setup_k3s_run(const struct invocation *call)
-{
+	struct machine_plan plan = {.distribution = distribution};
 	struct managed_files files = {0};
-	struct machine_plan plan = {0};
 	struct setup setup;
 	bool ok = setup_begin(&setup, call) && prepare(&setup, &plan, &files) &&
 		  apply(&setup, &plan, &files) && installation_finish(&setup);
 
-	if (ok)
-		say_next_steps(&setup, &plan, &files);
 	managed_files_fini(&files);
 	machine_plan_fini(&plan);
 	return setup_end(&setup, ok);
+}
+
+int setup_k3s_run(const struct invocation *call)
+{
+	return run(call, &distribution_k3s);
+}
+
+int setup_kubeadm_run(const struct invocation *call)
+{
+	return run(call, &distribution_kubeadm);
 }

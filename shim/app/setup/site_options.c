@@ -3,7 +3,6 @@
 
 #include "shim/app/doctor/limit_check.h"
 #include "shim/app/machine/host_settings.h"
-#include "shim/app/machine/k3s.h"
 #include "shim/app/setup/virtual_ip.h"
 #include "shim/base/plain.h"
 #include "shim/output/out.h"
@@ -142,12 +141,9 @@ bool site_options_load(const struct setup *setup, const json_t *of_token, bool i
 	return !options->pod_access || check_pod_access(options);
 }
 
-static void describe_promotion(struct setup *setup, const char *virtual_ip,
+static void describe_promotion(struct setup *setup, const char *virtual_ip, const char *port,
 			       struct managed_file *file)
 {
-	char port[HOST_VALUE_BYTES] = "6443";
-
-	(void)k3s_setting("k3s", "https-listen-port", port);
 	managed_file_print(file, "sync-hub-promotion: true\npair-virtual-ip: %s:%s\n", virtual_ip,
 			   port);
 	setup_say(setup, SETUP_CHOICES,
@@ -156,7 +152,7 @@ static void describe_promotion(struct setup *setup, const char *virtual_ip,
 }
 
 void site_options_describe(struct setup *setup, const struct site_options *options,
-			   struct managed_files *files)
+			   const char *api_port, struct managed_files *files)
 {
 	/* A member reads its virtual IP from the saved options. */
 	struct managed_file *saved =
@@ -195,7 +191,7 @@ void site_options_describe(struct setup *setup, const struct site_options *optio
 						  : "");
 	}
 	if (options->promote_from_hub && options->virtual_ip)
-		describe_promotion(setup, options->virtual_ip, file);
+		describe_promotion(setup, options->virtual_ip, api_port, file);
 	if (options->pod_access) {
 		managed_file_print(file, "pod-access: %s\npod-access-namespaces: '%s'\n",
 				   options->pod_access, options->pod_access_namespaces);

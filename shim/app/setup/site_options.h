@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* site_options.h - the options of `kedge setup k3s` that both machines of a pair share.
+/* site_options.h - the options of a set-up that both machines of a pair share.
  *
  * They are a JSON object whose keys are the names of the flags.  SITE_OPTIONS_FILE keeps that
  * object for later runs, and the set-up token carries it to the second machine.  That token is
  * SETUP_TOKEN_PREFIX and, encoded by pasted_encode(), a JSON object with the members "options",
- * "pair-token", "k3s-token", "node-name" and "events".
+ * "pair-token", "node-name", "events" and the secret of the distribution (distribution.h).
  *
  * Ownership: the strings belong to `json`, which the caller releases.
  * Threads and errors: see setup.h. */
@@ -35,6 +35,6 @@ bool site_options_load(const struct setup *setup, const json_t *of_token, bool i
 		       struct site_options *options);
 /* Adds SITE_OPTIONS_FILE and the drop-in file of kedge, and says what each option costs. */
 void site_options_describe(struct setup *setup, const struct site_options *options,
-			   struct managed_files *files);
+			   const char *api_port, struct managed_files *files);
 
 #endif

@@ -3,7 +3,6 @@
 
 #include "shim/app/doctor/failover_check.h"
 #include "shim/app/doctor/setup_check.h"
-#include "shim/app/machine/k3s.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -175,23 +174,22 @@ static void print_instance(struct managed_file *file, const struct virtual_ip *i
 }
 
 /* docs/how-to/set-up-high-availability.md explains the checks "api" and "disk". */
-void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const char *k3s_data_dir,
-			 struct managed_files *files)
+void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip,
+			 const struct control_plane *kube, struct managed_files *files)
 {
 	struct managed_file *api = managed_files_add(files, API_CHECK_FILE, NULL);
 	struct managed_file *file = managed_files_add(files, KEEPALIVED_CONF, "keepalived");
 	const char *metrics = strstr(setup->config.listen_metrics_urls, "http://");
-	char port[HOST_VALUE_BYTES] = "6443", arguments[HOST_VALUE_BYTES];
+	char arguments[HOST_VALUE_BYTES];
 
 	describe_service(ip, files);
 	if (!ip->address[0])
 		return;
-	(void)k3s_setting("k3s", "https-listen-port", port);
 	managed_file_print(api,
 			   "url = https://127.0.0.1:%s/readyz\n"
-			   "cert = \"%s/server/tls/client-admin.crt\"\n"
-			   "key = \"%s/server/tls/client-admin.key\"\n",
-			   port, k3s_data_dir, k3s_data_dir);
+			   "cert = \"%s.crt\"\n"
+			   "key = \"%s.key\"\n",
+			   kube->port, kube->client, kube->client);
 	managed_file_print(file, "global_defs {\n"
 				 "    script_user root\n"
 				 "    enable_script_security\n"
@@ -208,5 +206,5 @@ void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const
 		  "The Kubernetes API is at https://%s:%s. keepalived moves that address on %s "
 		  "with the VRRP ID %u. This machine's own address, %s, must be static or reserved "
 		  "in the DHCP server.",
-		  ip->address, port, ip->interface, ip->router_id, ip->own_address);
+		  ip->address, kube->port, ip->interface, ip->router_id, ip->own_address);
 }

@@ -5,6 +5,7 @@
 #ifndef SHIM_APP_SETUP_VIRTUAL_IP_H
 #define SHIM_APP_SETUP_VIRTUAL_IP_H
 
+#include "shim/app/setup/control_plane.h"
 #include "shim/app/setup/managed_files.h"
 
 #include <net/if.h>
@@ -25,7 +26,7 @@ struct virtual_ip {
  * A `router_id` of 0 selects the default. */
 bool virtual_ip_locate(const char *address, int router_id, struct virtual_ip *ip);
 /* Adds the files of keepalived, which are empty without an address. */
-void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip, const char *k3s_data_dir,
-			 struct managed_files *files);
+void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip,
+			 const struct control_plane *kube, struct managed_files *files);
 
 #endif
