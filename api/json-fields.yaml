@@ -63,7 +63,8 @@ outputs:
           `machine` if the periodic checks of the machine have found the problem, and otherwise absent
         condition: >-
           For a problem of a pair, the name of the [condition](../internals/pair-protocol.md#conditions). Some other problems
-          have `refused` (the hub refuses this site), `clients-wait` (a large merge is under way),
+          have `refused` (the hub refuses this site), `identity-missing` (the data directory lacks the identity of its
+          database), `clients-wait` (a large merge is under way),
           `join-waiting`, `join-refused`, `duplicate` (a second
           machine has a site's identity) or `not-replicated`.
       fields at a site:
@@ -401,7 +402,7 @@ outputs:
         kedge snapshot status: >-
           `hash`, `revision`, `totalKey`, `totalSize`
         kedge snapshot restore: >-
-          `file`, `data-dir`, `notes`
+          `file`, `data-dir`, `notes`, `kept` (the directory of the database that `--replace` replaced)
         kedge import: >-
           `data-dir`, `keys`, `bytes`, `leases`, `source-revision`, `revision`, `users-imported`, `notes`,
           `completeness` (`complete`, `unknown` or `incomplete`)
@@ -434,6 +435,8 @@ outputs:
           `unused`, the names
         kedge image prepare: >-
           `deleted`, the paths
+        kedge leave: >-
+          `left`
         kedge join: >-
           `site`, `hub`. In a dry run: `would-replace-site`.
         kedge site set: >-

@@ -50,8 +50,9 @@ On an installed system, you rarely need `--data-dir`. A command uses the first o
 5. `./default.kedge`.
 
 If the service is running and `./default.kedge` exists without a running server, commands that talk to a server use the
-service, and commands that work on files ask for `--data-dir`. `import` and `snapshot restore` create a directory, and
-always need `--data-dir`. `serve`, `witness`, `config` and `doctor` have their own defaults.
+service, and commands that work on files ask for `--data-dir`. A command that works on files warns if rule 2 or 3
+selects another directory than the service's. `snapshot restore` needs `--data-dir` unless you add `--replace`.
+`serve`, `witness`, `config` and `doctor` have their own defaults.
 
 The control socket is the first of `--control-socket`, `$KEDGE_CONTROL_SOCKET`, the configuration's `control-socket`,
 and `kedge.sock` in the data directory.

@@ -79,8 +79,10 @@ enum err install_keep(const char *data_dir, enum keeping keeping, struct bytes r
 	enum err e = ERR_OK;
 
 	joined(directory, data_dir, keeping == KEEP_LATEST ? "/" LATEST : "");
-	if (keeping == KEEP_LOSSY)
-		e = set_aside_path(data_dir, INSTALL_LOSSY_KIND, directory, problem);
+	if (keeping == KEEP_LOSSY || keeping == KEEP_FORMER)
+		e = set_aside_path(data_dir,
+				   keeping == KEEP_LOSSY ? INSTALL_LOSSY_KIND : INSTALL_FORMER_KIND,
+				   directory, problem);
 	if (e)
 		return e;
 	joined(ret_kept, directory,
@@ -88,7 +90,8 @@ enum err install_keep(const char *data_dir, enum keeping keeping, struct bytes r
 	if (keeping == KEEP_MANUAL)
 		e = free_manual_name(data_dir, ret_kept, problem);
 	else if ((mkdir(directory, 0700) && errno != EEXIST) ||
-		 !small_file_replace(JOINED(directory, "/" INSTALL_REPORT_NAME), report, 0600))
+		 (keeping != KEEP_FORMER &&
+		  !small_file_replace(JOINED(directory, "/" INSTALL_REPORT_NAME), report, 0600)))
 		e = cannot("write to", directory, problem);
 	if (!e)
 		e = link_database(JOINED(data_dir, "/" STORE_DB_NAME), ret_kept, problem);

@@ -18,11 +18,13 @@
 #define INSTALL_REPORT_NAME "repair.txt"
 #define INSTALL_LOSSY_KIND "corrupt" /* see set_aside.h */
 #define INSTALL_LOSSY_MAX 3
+#define INSTALL_FORMER_KIND "former"
 
 enum keeping {
 	KEEP_MANUAL, /* as kedge.db.damaged; an earlier one becomes kedge.db.damaged-N */
 	KEEP_LOSSY,  /* in kedge.db.corrupt-N/ */
 	KEEP_LATEST, /* in kedge.db.repaired/, until the next repair; nothing was lost */
+	KEEP_FORMER, /* in kedge.db.former-N/, without a report; a restore replaces it */
 };
 
 /* Creates hard links to the database and its WAL.  A directory also gets the report. */

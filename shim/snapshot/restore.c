@@ -21,6 +21,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -320,7 +321,8 @@ static enum err beginning_find(const struct snapshot *snapshot, const struct res
 				   snapshot->path);
 	beginning->source = beginning->head = status_of(snapshot).revision;
 	if (!how->keeps_history)
-		e = new_data_head(beginning->source, how->bump_revision, &beginning->head, problem);
+		e = new_data_head(MAX(beginning->source, how->above_revision), how->bump_revision,
+				  &beginning->head, problem);
 	beginning->compacted = how->keeps_history && snapshot->etcd
 				       ? etcd_snapshot_compacted(snapshot->etcd)
 				       : beginning->head;

@@ -286,7 +286,8 @@ enum err store_snapshot_save(const char *data_dir, const char *path,
 			     char problem[STORE_PROBLEM_BYTES]);
 struct restore_how {
 	int64_t bump_revision; /* 0: a billion, so that no informer mistakes the old data for new */
-	bool rolls_back;       /* see store_rolls_back() */
+	int64_t above_revision; /* The bump starts here if the snapshot has a lower revision. */
+	bool rolls_back;	/* see store_rolls_back() */
 	bool keeps_history; /* ... and revision: for a store whose clients are to notice nothing */
 };
 

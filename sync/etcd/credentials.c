@@ -45,9 +45,12 @@ static enum err text_read(const char *flag, const char *path, char **ret_text, c
 	fd = input_open(path, INPUT_WAIT_MS);
 	size = fd < 0 ? -1 : read_up_to(fd, text, ETCD_PEM_BYTES_MAX);
 	if (size < 0)
-		problem_say(problem, ERR_MALFORMED,
-			    "cannot read %s %s: %s. Check the file's name, owner and mode", flag,
-			    path, strerror(errno));
+		problem_say(
+			problem, ERR_MALFORMED, "cannot read %s %s: %s. %s", flag, path,
+			strerror(errno),
+			errno == EACCES
+				? "Run the command with sudo, or check the file's owner and mode"
+				: "Check the file's name, owner and mode");
 	if (fd >= 0)
 		close(fd);
 	if (size < 0) {

@@ -253,7 +253,8 @@ static enum err prepare(struct sync_daemon *daemon, char problem[SYNC_PROBLEM_BY
 		return daemon_say(
 			problem,
 			"cannot start a hub: this data directory has joined a hub as a site."
-			" Remove --sync-listen, or use another --data-dir");
+			" If it is meant to be a hub, run `kedge leave`. Otherwise remove "
+			"--sync-listen");
 	e = rules_open(daemon, problem);
 	if (!e)
 		e = stampers_new(&daemon->stampers);

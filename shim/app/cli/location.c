@@ -5,11 +5,16 @@
 #include "shim/app/runtime/control.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/base/user_path.h"
+#include "shim/store/db/wal.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+/* systemd keeps this link while the unit runs. */
+#define SERVICE_INVOCATION "/run/systemd/units/invocation:kedge.service"
 
 static const char *variable(const char *name)
 {
@@ -125,6 +130,55 @@ static int find_default(bool asks_server, struct location *location)
 	return EXIT_OK;
 }
 
+/* A backup of a directory that the service has abandoned would look like a success. */
+static void warn_if_not_served(const struct location_flags *flags, const struct location *location)
+{
+	const bool looks_usual = !flags->config_file &&
+				 (!flags->data_dir || !strcmp(flags->data_dir, SERVICE_DATA_DIR));
+	char database[PATH_MAX + 16];
+	struct location service = {0};
+
+	if (access(SERVICE_CONFIG_FILE, R_OK))
+		return;
+	snprintf(database, sizeof(database), "%s/" STORE_DB_NAME, location->data_dir);
+	if (location->is_service ||
+	    (flags->config_file && !strcmp(flags->config_file, SERVICE_CONFIG_FILE))) {
+		if (user_path_exists(SERVICE_INVOCATION) && !wal_is_in_use(database))
+			plain_line(
+				stderr,
+				"kedge: warning: kedge.service is running, but has not opened %s. "
+				"If it uses another directory, specify that with --data-dir.",
+				location->data_dir);
+	} else if (looks_usual && !find_service(&service) &&
+		   strcmp(service.data_dir, location->data_dir) != 0 &&
+		   !location_is_of_service(location->data_dir)) {
+		plain_line(
+			stderr,
+			"kedge: warning: this command uses %s, but the installed service uses %s.",
+			location->data_dir, service.data_dir);
+	}
+}
+
+/* A command would otherwise take the files that it cannot see for missing ones. */
+static int check_data_dir(const struct location_flags *flags, const struct location *location)
+{
+	if (!access(location->data_dir, R_OK | X_OK) || errno != EACCES) {
+		warn_if_not_served(flags, location);
+		return EXIT_OK;
+	}
+	plain_line(stderr, "kedge: cannot use %s: %s. Run the command with sudo.",
+		   location->data_dir, strerror(EACCES));
+	return EXIT_FAILED;
+}
+
+int location_find_target(const struct invocation *call, struct location *location)
+{
+	const struct location_flags flags = {.data_dir = invocation_text(call, "--data-dir"),
+					     .uses_data_dir = true};
+
+	return location_find(&flags, location);
+}
+
 int location_find(const struct location_flags *flags, struct location *location)
 {
 	const char *socket = flags->control_socket;
@@ -147,5 +201,7 @@ int location_find(const struct location_flags *flags, struct location *location)
 		status = set_directory(location, "", variable("ETCD_DATA_DIR"));
 	else
 		status = find_default(flags->asks_server, location);
+	if (!status && flags->uses_data_dir)
+		status = check_data_dir(flags, location);
 	return status || !socket ? status : set_path(location->control_socket, "", socket);
 }

@@ -9,6 +9,7 @@
  *   5. ./default.kedge
  * If the server of 4 is running and that of 3 is not, a command that asks a server uses 4, and a
  * command that works on files refuses to guess.
+ * A command that works on files warns if it may have missed the directory of the service.
  * The control socket is --control-socket; else $KEDGE_CONTROL_SOCKET, unless 1 applies; else the
  * one that the configuration names; else kedge.sock in the data directory. */
 #ifndef SHIM_APP_CLI_LOCATION_H
@@ -32,6 +33,8 @@ struct location_flags {
 
 /* Returns an exit status; errors go to stderr. */
 int location_find(const struct location_flags *flags, struct location *location);
+/* For a command that declares an optional --data-dir itself. */
+int location_find_target(const struct invocation *call, struct location *location);
 /* Whether the installed service is configured to use this existing directory. */
 bool location_is_of_service(const char *data_dir);
 

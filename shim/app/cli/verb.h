@@ -38,6 +38,7 @@ int image_prepare_run(const struct invocation *call);
 int import_command_run(const struct invocation *call);
 int export_command_run(const struct invocation *call);
 int join_run(const struct invocation *call);
+int leave_run(const struct invocation *call);
 int pair_create_run(const struct invocation *call);
 int pair_join_run(const struct invocation *call);
 int pair_set_run(const struct invocation *call);

@@ -70,6 +70,8 @@ struct command {
 	{.name = flag_name, .value = flag_value, .help = __VA_ARGS__}
 #define SWITCH(flag_name, ...) {.name = flag_name, .help = __VA_ARGS__}
 #define DRY_RUN SWITCH("--dry-run", "Report what would happen, and change nothing.")
+#define PEER_IS_STOPPED \
+	SWITCH("--peer-is-stopped", "In a pair, confirm that the other member is stopped.")
 /* Release 0.3.0 accepted --site on commands that only report, and it has no effect there. */
 #define IGNORED_SITE FLAG("--site", "NAME", NULL)
 

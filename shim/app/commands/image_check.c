@@ -73,7 +73,7 @@ enum err image_check_machine(const struct config *config, char problem[PROBLEM_B
 
 	if (access(config->data_dir, R_OK | W_OK | X_OK) && errno != ENOENT)
 		return problem_say(problem, ERR_STORAGE,
-				   "cannot access %s: %s. Run the command as root",
+				   "cannot access %s: %s. Run the command with sudo",
 				   config->data_dir, strerror(errno));
 	if (data_roles_of(config->data_dir).is_member)
 		return problem_say(problem, ERR_MALFORMED,

@@ -9,6 +9,7 @@
 #include "shim/base/audit.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/store/files/data_files.h"
 #include "sync/host/join_call.h"
 
 #include <stdio.h>
@@ -149,6 +150,7 @@ static int join_once(const struct invocation *call)
 
 int join_run(const struct invocation *call)
 {
+	const struct data_roles roles = data_roles_of(call->location.data_dir);
 	const char *mistake = check_usage(call);
 	char problem[ENROL_PROBLEM_BYTES] = "";
 	struct joined_site site;
@@ -156,6 +158,12 @@ int join_run(const struct invocation *call)
 
 	if (mistake)
 		return verb_usage_error(call, "%s", mistake);
+	if (roles.is_hub && !roles.is_site && !roles.unreadable)
+		return verb_cannot(
+			"this server is itself a hub. Run the command on a machine of the "
+			"site. If the server is no longer a hub, remove sync-listen from its "
+			"configuration, and rename the directory `sync` in its data directory",
+			"join a hub");
 	if (!call->argument && !invocation_has(call, "--token-file"))
 		return move(call);
 	if (!join_proxy_configure(invocation_text(call, "--sync-proxy"),

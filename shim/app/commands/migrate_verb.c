@@ -2,6 +2,7 @@
 /* migrate_verb.c - `kedge import` and `kedge export`. */
 #include "shim/app/cli/verb.h"
 
+#include "shim/app/cli/location.h"
 #include "shim/app/machine/k3s.h"
 #include "shim/app/migrate/export_backup.h"
 #include "shim/app/migrate/export_preview.h"
@@ -184,7 +185,11 @@ static int print_import(const struct migration *migration, const struct source *
 		print_note(source->users_remark);
 	if (migration->k3s_note[0])
 		print_note(migration->k3s_note);
-	verb_print_start(migration->data_dir);
+	if (location_is_of_service(migration->data_dir))
+		puts("When the old datastore has stopped, start kedge with: systemctl enable --now "
+		     "kedge.socket kedge.service");
+	else
+		verb_print_start(migration->data_dir);
 	return EXIT_OK;
 }
 
@@ -241,15 +246,22 @@ static int import_keys(struct migration *migration)
 int import_command_run(const struct invocation *call)
 {
 	bool moves_sites = invocation_has(call, "--sites");
+	struct location location = {0};
 	struct migration migration;
 	const char *mistake;
+	int status;
 
-	migration_init(&migration, call, invocation_text(call, "--data-dir"));
+	migration_init(&migration, call, location.data_dir);
 	mistake = check_flags(&migration);
 	if (!mistake && moves_sites != invocation_has(call, "--sync-ca"))
 		mistake = "--sites and --sync-ca must be used together.";
 	if (mistake)
 		return verb_usage_error(call, "%s", mistake);
+	status = location_find_target(call, &location);
+	if (status)
+		return status;
+	if (import_remove_unused(location.data_dir, migration.problem))
+		return verb_cannot(migration.problem, "import the data");
 	return moves_sites ? move_sites(&migration, true) : import_keys(&migration);
 }
 

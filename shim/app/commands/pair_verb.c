@@ -4,6 +4,7 @@
 
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/paste.h"
+#include "shim/app/runtime/origin.h"
 #include "shim/app/setup/k3s_config.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
@@ -16,6 +17,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static struct pair_plan plan_of(const struct invocation *call)
@@ -129,8 +131,14 @@ static int preview_leave(const struct invocation *call, const char *kept)
 static enum err leave(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
 		      char problem[PAIR_PROBLEM_BYTES])
 {
-	enum err e = pair_check_removal(data_dir, ret_kept, problem);
+	char path[PATH_MAX + 8];
+	enum err e;
 
+	/* The empty directory records that the database of a pair is meant to be served alone. */
+	snprintf(path, sizeof(path), "%s/" PAIR_DIRECTORY, data_dir);
+	if (origin_find_missing(data_dir, NULL) == MISSING_PAIR && !mkdir(path, 0700))
+		return ERR_OK;
+	e = pair_check_removal(data_dir, ret_kept, problem);
 	if (!e && !ret_kept[0] && file_exists(data_dir, STORE_DB_NAME))
 		e = site_keys_add(data_dir, true, problem);
 	return e ? e : pair_remove_member(data_dir, ret_kept, problem);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* snapshot_verb.c - `kedge snapshot save`, `restore` and `status`. */
+/* snapshot_verb.c - `kedge snapshot save` and `status`. */
 #include "shim/app/cli/verb.h"
 
 #include "shim/app/cli/activity.h"
@@ -13,7 +13,6 @@
 #include "shim/pair/replication/in_sync.h"
 #include "shim/snapshot/input_file.h"
 #include "shim/snapshot/part.h"
-#include "shim/snapshot/restore.h"
 #include "shim/snapshot/save.h"
 #include "shim/store/files/backup.h"
 
@@ -232,84 +231,6 @@ int snapshot_save_run(const struct invocation *call)
 		return verb_print(call, &out);
 	out_fini(&out);
 	return status;
-}
-
-/* --- restore ---------------------------------------------------------------------------------- */
-
-static int print_restored(const struct invocation *call, const char *name, const char *note,
-			  bool rolls_back)
-{
-	static const char erases[] =
-		"A rollback erases the writes made after the snapshot, on the peers too, including "
-		"those that are unrelated to the mistake. A rollback of a hub does so at every "
-		"site in the snapshot. To get single objects back instead, see "
-		"the manual's how-to/recover-a-deleted-object.md.";
-	static const char restart[] =
-		"At a site, restart kube-controller-manager or stop k3s before you start "
-		"kedge. Otherwise it can delete the objects that come back from the hub. "
-		"Before a rollback of a hub, do this at its sites.";
-	const char *data_dir = invocation_text(call, "--data-dir");
-	bool is_dry_run = invocation_has(call, "--dry-run");
-	struct out out;
-
-	if (call->format != OUTPUT_TEXT) {
-		out_init(&out);
-		out_truth(&out, "dry-run", is_dry_run);
-		out_bytes(&out, "file", bytes_of_string(name));
-		out_bytes(&out, "data-dir", bytes_of_string(data_dir));
-		out_begin_list(&out, "notes");
-		if (note[0])
-			out_bytes(&out, NULL, bytes_of_string(note));
-		out_bytes(&out, NULL, bytes_of_string(restart));
-		if (rolls_back)
-			out_bytes(&out, NULL, bytes_of_string(erases));
-		out_end(&out);
-		return verb_print(call, &out);
-	}
-	if (rolls_back)
-		plain_line(stdout, "WARNING: %s", erases);
-	if (is_dry_run) {
-		plain_line(stdout, "Dry run: %s can be restored into %s. %s Nothing was changed.",
-			   name, data_dir, note);
-		plain_line(stdout, "NOTE: %s", restart);
-		return EXIT_OK;
-	}
-	plain_line(stdout, "Restored %s into %s", name, data_dir);
-	if (note[0])
-		plain_line(stdout, "NOTE: %s", note);
-	plain_line(stdout, "NOTE: %s", restart);
-	verb_print_start(data_dir);
-	return EXIT_OK;
-}
-
-int snapshot_restore_run(const struct invocation *call)
-{
-	const char *policy = invocation_text(call, "--policy");
-	const char *data_dir = invocation_text(call, "--data-dir");
-	const struct restore_how how = {
-		.bump_revision = invocation_number(call, "--bump-revision"),
-		.rolls_back = policy && !strcmp(policy, "rollback"),
-		.keeps_history = invocation_has(call, "--keep-history"),
-	};
-	char problem[STORE_PROBLEM_BYTES] = "";
-	struct input_file input;
-	enum err e;
-
-	if (how.keeps_history && how.bump_revision)
-		return verb_usage_error(call,
-					"--keep-history keeps the revision, and --bump-revision"
-					" raises it. Specify only one of them.");
-	activity_start("Restoring the snapshot");
-	e = input_file_open(&input, call->argument, problem);
-	if (!e && invocation_has(call, "--dry-run"))
-		e = snapshot_try_restore(input.path, data_dir, &how, problem);
-	else if (!e)
-		e = store_snapshot_restore(input.path, data_dir, &how, problem);
-	activity_stop();
-	input_file_reword(&input, problem);
-	input_file_close(&input);
-	return e ? fail(e, problem, "restore")
-		 : print_restored(call, input.name, problem, how.rolls_back);
 }
 
 /* --- status ----------------------------------------------------------------------------------- */

@@ -11,10 +11,6 @@
 	" Compressed files and pipes need space for an uncompressed copy in $TMPDIR (default:"     \
 	" /var/tmp)."
 
-#define NEW_DATA_DIR                                                                               \
-	FLAG("--data-dir", "DIR", "The data directory to create. It must be empty or not exist.",  \
-	     .kind = FLAG_PATH, .is_required = true)
-
 #define BUMP_REVISION                                                                              \
 	FLAG("--bump-revision", "N",                                                               \
 	     "Raise the revision by N, so that clients relist. Default: 1000000000.",              \
@@ -60,13 +56,24 @@ const struct command data_commands[] = {
 	{
 		.name = "snapshot restore",
 		.argument = "FILE",
-		.summary = "Create a new data directory from a snapshot",
-		.details = "The new store gets its own identity and a higher revision, so that"
-			   " clients notice the restore. Existing data is never"
-			   " overwritten.\n" INPUT_FORMS,
-		.examples = "kedge snapshot restore backup.db --data-dir ./restored",
+		.summary = "Restore a snapshot, in place or into a new data directory",
+		.details =
+			"With --replace, the snapshot replaces the database of a stopped server,"
+			" which stays the same site, hub or member of a pair. The old database is"
+			" kept in kedge.db.former-N. A snapshot of another site is refused.\n"
+			"Without --replace, the command creates a new data directory.\n"
+			"The restored store gets a higher revision, so that"
+			" clients notice the restore.\n" INPUT_FORMS,
+		.examples = "kedge snapshot restore backup.db --replace\n"
+			    "kedge snapshot restore backup.db --data-dir ./restored",
 		.flags = FLAGS(
-			NEW_DATA_DIR,
+			SWITCH("--replace", "Replace the database of the server on this machine."),
+			PEER_IS_STOPPED,
+			FLAG("--data-dir", "DIR",
+			     "The data directory to create, which must be empty or not exist. With"
+			     " --replace, the server's directory, by default that of the installed "
+			     "service.",
+			     .kind = FLAG_PATH),
 			FLAG("--policy", "resync|rollback",
 			     "For a hub or site. With resync (the default, also called heal), the"
 			     " store gets the writes made after the snapshot back from its peers."
@@ -74,8 +81,8 @@ const struct command data_commands[] = {
 			     .kind = FLAG_CHOICE, .old_values = "heal"),
 			BUMP_REVISION,
 			SWITCH("--keep-history", "Keep the revision and history of the snapshot."),
-			SWITCH("--dry-run",
-			       "Verify the snapshot and the target directory, and write nothing.")),
+			SWITCH("--dry-run", "Verify the snapshot and the target directory, and "
+					    "change nothing.")),
 		.traits = REPORTS,
 		.run = snapshot_restore_run,
 	},
@@ -136,8 +143,12 @@ const struct command data_commands[] = {
 			"Keys keep their values, revisions, versions and leases. History is not"
 			" copied. At the end, all keys are compared with the source.",
 		.examples = "kedge import --endpoints http://127.0.0.1:2379 --data-dir ./data\n"
-			    "kedge import etcd-snapshot.db --data-dir ./data",
-		.flags = FLAGS(NEW_DATA_DIR, ETCD_ACCESS, BUMP_REVISION,
+			    "kedge import etcd-snapshot.db",
+		.flags = FLAGS(FLAG("--data-dir", "DIR",
+				    "The data directory, which must have no keys and no identity. "
+				    "Default: that of the installed service.",
+				    .kind = FLAG_PATH),
+			       ETCD_ACCESS, BUMP_REVISION,
 			       SWITCH("--sites", "Create a single hub, with all its sites, from the"
 						 " etcd of stopped hubs that used --sync-etcd."),
 			       FLAG("--sync-ca", "FILE", "With --sites, the ca.pem of those hubs.",

@@ -196,6 +196,17 @@ const struct command site_commands[] = {
 		.run = join_run,
 	},
 	{
+		.name = "leave",
+		.summary = "Stop being a site, and keep the data",
+		.details = "Stop the server first, and in a pair run the command on both stopped "
+			   "members. The site's identity is renamed to sync.left-N. The hub is not "
+			   "contacted, and its twin stays as it is.",
+		.examples = "kedge leave",
+		.flags = FLAGS(PEER_IS_STOPPED),
+		.traits = USES_DATA_DIR | REPORTS,
+		.run = leave_run,
+	},
+	{
 		.name = "image",
 		.summary = "Prepare a disk image for many machines",
 	},

@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/migrate/import.h"
 
+#include "shim/app/cli/stopped_server.h"
 #include "shim/app/migrate/progress.h"
 #include "shim/base/plain.h"
 #include "shim/base/problem.h"
+#include "shim/pair/membership/unused_store.h"
 #include "shim/snapshot/intake.h"
+#include "shim/store/files/data_files.h"
+#include "shim/store/files/datadir.h"
+#include "shim/store/files/seen.h"
 
 #include <stdio.h>
 
@@ -88,6 +93,22 @@ static enum err compare(struct import *import, char *problem)
 			   source->name, (long long)import->ours.keys,
 			   (long long)import->theirs.keys, (long long)import->ours.bytes,
 			   (long long)import->theirs.bytes);
+}
+
+enum err import_remove_unused(const char *data_dir, char problem[STORE_PROBLEM_BYTES])
+{
+	const struct data_roles roles = data_roles_of(data_dir);
+	int lock_fd = -1;
+	enum err e;
+
+	if (roles.is_site || roles.is_hub || roles.is_member || seen_read(data_dir).revision > 1 ||
+	    !unused_store_is_in(data_dir))
+		return ERR_OK;
+	e = stopped_server_lock(data_dir, &lock_fd, problem);
+	if (!e && unused_store_is_in(data_dir))
+		unused_store_remove(data_dir);
+	datadir_unlock(lock_fd);
+	return e;
 }
 
 enum err import_run(struct source *source, const char *data_dir, int64_t bump_revision,

@@ -15,6 +15,9 @@ struct imported {
 	int64_t head; /* the revision at which the new store begins */
 };
 
+/* Removes the empty database that a server has created at its first start, unless the directory
+ * also has an identity.  It fails if a server is using that database. */
+enum err import_remove_unused(const char *data_dir, char problem[STORE_PROBLEM_BYTES]);
 enum err import_run(struct source *source, const char *data_dir, int64_t bump_revision,
 		    struct imported *ret_imported, char problem[STORE_PROBLEM_BYTES]);
 

@@ -30,23 +30,36 @@ static bool may_have_controllers(const char *data_dir, struct store *store)
 	return e || row.live;
 }
 
-void controller_restart_after_loss(const char *data_dir, struct store *store)
+/* This is also true for the other member of a pair, when it has installed its copy of the restored
+ * database.  Only a loss moves the head at a start. */
+static bool was_restored(const struct store *store, const struct seen *before)
 {
+	return before->revision > 1 && before->cluster_id != store_identity(store).cluster_id &&
+	       store_restored(store) && !store_moved(store);
+}
+
+void controller_restart_if_needed(const char *data_dir, struct store *store,
+				  const struct seen *before)
+{
+	const bool has_lost =
+		store_moved(store) >= store_head(store) && sync_recovery_is_single_site(data_dir);
 	char note[PATH_MAX];
 
 	if (client_wait_has(store, CLIENT_WAIT_RECOVERY)) {
 		restart_request_write();
 		return;
 	}
-	if (store_moved(store) < store_head(store) || !sync_recovery_is_single_site(data_dir) ||
-	    !may_have_controllers(data_dir, store))
+	if ((!has_lost && !was_restored(store, before)) || !may_have_controllers(data_dir, store))
 		return;
 	restart_request_write();
-	log_warn("the database has lost writes; waiting for kube-controller-manager to restart",
+	log_warn(has_lost ? "the database has lost writes; waiting for kube-controller-manager to "
+			    "restart"
+			  : "the database was restored; waiting for kube-controller-manager to "
+			    "restart",
 		 LOG_STRING("remedy", CONTROLLER_RESTART_ADVICE),
 		 LOG_INT("seconds", RECOVERY_CONTROLLER_EXIT_S));
 	snprintf(note, sizeof(note), "%s/" LOSS_NOTE_NAME, data_dir);
-	if (!access(note, F_OK))
+	if (has_lost && !access(note, F_OK))
 		loss_note_add(data_dir, CONTROLLER_RESTART_ADVICE);
 	sleep(RECOVERY_CONTROLLER_EXIT_S);
 }

@@ -453,7 +453,7 @@ int control_request(const char *path, const char *const *words, int word_count,
 	if (fd < 0) {
 		plain_line(stderr, "kedge: cannot connect to the server at %s: %s. %s", path,
 			   strerror(reason),
-			   reason == EACCES ? "Run the command as root or as the server's user."
+			   reason == EACCES ? "Run the command with sudo, or as the server's user."
 					    : "Check that `kedge serve` is running, and specify its"
 					      " --data-dir or --control-socket.");
 		return EXIT_FAILED;

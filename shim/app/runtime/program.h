@@ -12,6 +12,7 @@
 #include "shim/app/runtime/control.h"
 #include "shim/app/runtime/crash_loop.h"
 #include "shim/app/runtime/lockout.h"
+#include "shim/app/runtime/origin.h"
 #include "shim/app/runtime/restart_backoff.h"
 #include "shim/app/runtime/self_check.h"
 #include "shim/app/runtime/stall_watch.h"
@@ -110,9 +111,10 @@ struct program {
 	atomic_bool recovers;	/* see lost_site.h */
 	atomic_int fault;	/* enum err of the fault that stopped the store */
 	char problem[PROBLEM_BYTES];
-	const char *damaged_sync_file;	 /* NULL: sync is not stopped (sync_stop.h) */
-	char sync_damage[PROBLEM_BYTES]; /* its description, as of the start */
-	struct log_hold *unsent_rows;	 /* exists while sync is stopped */
+	const char *damaged_sync_file;		/* NULL: sync is not stopped (sync_stop.h) */
+	char sync_damage[PROBLEM_BYTES];	/* its description, as of the start */
+	enum missing_identity missing_identity; /* as of the start */
+	struct log_hold *unsent_rows;		/* exists while sync is stopped */
 };
 
 /* People's questions are answered where sync runs, for most are about it. */

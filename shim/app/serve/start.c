@@ -141,7 +141,7 @@ static enum err open_sync_data(struct program *program)
 	return e;
 }
 
-static bool open_store(struct program *program)
+static bool open_store(struct program *program, const struct seen *before)
 {
 	bool will_sync = program->sync || program->damaged_sync_file;
 	struct store_config config = {
@@ -179,8 +179,10 @@ static bool open_store(struct program *program)
 		e = store_open(&config, &program->store, program->problem);
 	if (!e && !program->pair && store_loss(program->store)) /* a pair raises an incident */
 		loss_note_add(config.data_dir, store_loss(program->store));
-	if (!e)
-		controller_restart_after_loss(config.data_dir, program->store);
+	if (!e) {
+		controller_restart_if_needed(config.data_dir, program->store, before);
+		program->missing_identity = origin_find_missing(config.data_dir, program->store);
+	}
 	if (!e)
 		e = hub_new(program->store, &program->hub);
 	if (!e && program->sync)
@@ -439,12 +441,14 @@ static enum err open_compactor(struct program *program)
 bool serve_start(struct program *program)
 {
 	const struct config *config = &program->config;
+	/* paired_open() deletes this file if it installs a copy of the leader's database. */
+	const struct seen before = seen_read(config->data_dir);
 	enum err e;
 
 	paired_choose_store(program);
 	if (audit_open(config, program->problem) || !parse_urls(program) ||
 	    (!program->stand_in[0] && !open_sync_unless_damaged(program)) ||
-	    !paired_open(program) || !open_store(program) || !open_rpc(program) ||
+	    !paired_open(program) || !open_store(program, &before) || !open_rpc(program) ||
 	    !open_port(program) || !open_control(program))
 		return false;
 	crash_loop_begin(&program->crash_loop, config->data_dir, program->backoff.is_service,

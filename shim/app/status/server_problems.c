@@ -122,6 +122,20 @@ static void add_files(const struct program *program, const struct self_report *r
 			       report->kept.bytes / (int64_t)MIB);
 }
 
+/* Without a backup of the identity, the operator adds the sites to the running hub again. */
+static void add_missing_identity(const struct program *program, struct problems *problems)
+{
+	const enum missing_identity missing = program->missing_identity;
+	struct problem problem =
+		problem_of(PROBLEM_STATE_FILE_INVALID, missing_identity_texts[missing].remedy);
+
+	if (!missing || program->damaged_sync_file ||
+	    (missing == MISSING_HUB && origin_has_sites(program->config.data_dir)))
+		return;
+	problem.condition = "identity-missing";
+	problems_report(problems, problem, "%s", missing_identity_texts[missing].cause);
+}
+
 static void add_repairs(const struct self_report *report, struct problems *problems)
 {
 	static const char replace[] =
@@ -294,6 +308,7 @@ static void collect_without_sync(struct program *program, struct problems *probl
 	add_commits(program, &report, problems);
 	add_client_wait(program, problems);
 	add_files(program, &report, problems);
+	add_missing_identity(program, problems);
 	add_repairs(&report, problems);
 	add_process(program, &report, now_s, problems);
 	add_clock(program, now_s, problems);

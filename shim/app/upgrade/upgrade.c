@@ -259,7 +259,8 @@ static int run_agent(const struct invocation *call, int (*work)(struct upgrade_a
 		return verb_usage_error(call, "--settle must be at least 1s, and --deadline must "
 					      "be between that time and 24h");
 	if (geteuid())
-		return verb_cannot("this command must run as root", "manage upgrades");
+		return verb_cannot("this command must run as root. Repeat it with sudo",
+				   "manage upgrades");
 	log_set_level(LOG_ERROR);
 	umask(022);
 	signal(SIGPIPE, SIG_IGN);

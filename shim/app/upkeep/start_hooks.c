@@ -26,7 +26,8 @@ bool upkeep_begin(int *ret_status)
 	umask(022);
 	*ret_status = EXIT_OK;
 	if (geteuid())
-		*ret_status = verb_cannot("this command must run as root", "look after k3s");
+		*ret_status = verb_cannot("this command must run as root. Repeat it with sudo",
+					  "look after k3s");
 	else if (!k3s_is_guarded())
 		puts("kedge does not look after k3s on this machine. `kedge setup k3s` turns that "
 		     "on.");

@@ -212,8 +212,7 @@ static enum err cannot_rename(const char *path, char *problem)
 	return ERR_STORAGE;
 }
 
-/* Renames the sync directory, so that this server does not become a clone of the peer's site. */
-static enum err rename_sync_directory(const char *data_dir, char *problem)
+enum err pair_set_sync_aside(const char *data_dir, char problem[PAIR_PROBLEM_BYTES])
 {
 	char from[4096], to[4096], name[64];
 	int number = 1;
@@ -258,7 +257,7 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
 		return ERR_OK;
 	if (RAND_bytes(member.id, sizeof(member.id)) != 1)
 		return refuse(problem, "cannot generate a random number");
-	e = rename_sync_directory(plan->data_dir, problem);
+	e = pair_set_sync_aside(plan->data_dir, problem);
 	if (!e)
 		e = pair_state_make(plan->data_dir, &member, &state, problem);
 	if (!e)
@@ -277,7 +276,7 @@ static enum err rename_database(const char *data_dir, bool is_dry_run, char *ret
 
 	/* The database is last, because a repeated command does nothing here without one. */
 	if (!e && !is_dry_run)
-		e = rename_sync_directory(data_dir, problem);
+		e = pair_set_sync_aside(data_dir, problem);
 	if (!e && !is_dry_run)
 		e = set_aside_database(data_dir, path, problem);
 	if (!e)

@@ -44,6 +44,10 @@ enum err pair_remove_member(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYT
 enum err pair_check_removal(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
 			    char problem[PAIR_PROBLEM_BYTES]);
 
+/* Renames the directory sync to sync.left-N, for example so that a former member does not become a
+ * clone of its peer's site. */
+enum err pair_set_sync_aside(const char *data_dir, char problem[PAIR_PROBLEM_BYTES]);
+
 /* Prepares a new peer for the remaining member: puts the new key's fingerprint into that member's
  * record, and appends the join token.  Nothing is written to the disk. */
 enum err pair_invite(struct member_record *member, struct buffer *token,

@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static bool has_no_rows(struct conn *conn)
 {
@@ -66,4 +67,15 @@ bool unused_store_may_have_data(const char *data_dir)
 bool unused_store_is_empty_while_open(const char *data_dir)
 {
 	return is_empty_up_to(data_dir, INT64_MAX);
+}
+
+void unused_store_remove(const char *data_dir)
+{
+	static const char *const suffixes[] = {"-shm", "-wal", ""};
+	char path[PATH_MAX];
+
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(*suffixes); i++) {
+		snprintf(path, sizeof(path), "%s/" STORE_DB_NAME "%s", data_dir, suffixes[i]);
+		unlink(path);
+	}
 }

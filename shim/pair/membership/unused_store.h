@@ -15,5 +15,7 @@ bool unused_store_is_in(const char *data_dir);
 bool unused_store_may_have_data(const char *data_dir);
 /* Whether the database that this process has open has no key, lease or record. */
 bool unused_store_is_empty_while_open(const char *data_dir);
+/* Deletes a database that has passed one of these checks.  The caller has locked the directory. */
+void unused_store_remove(const char *data_dir);
 
 #endif

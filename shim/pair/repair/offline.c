@@ -448,17 +448,6 @@ bool repair_starts_suspended(const char *data_dir)
 
 /* --- a member that has lost everything -------------------------------------------------------- */
 
-static void remove_empty_database(const char *data_dir)
-{
-	static const char *const suffixes[] = {"-shm", "-wal", ""};
-	char path[PATH_MAX];
-
-	for (size_t i = 0; i < sizeof(suffixes) / sizeof(*suffixes); i++) {
-		snprintf(path, sizeof(path), "%s/" STORE_DB_NAME "%s", data_dir, suffixes[i]);
-		unlink(path);
-	}
-}
-
 enum err repair_lead_after_loss(const struct rebuild_options *options, char problem[PROBLEM_BYTES])
 {
 	const char *data_dir = options->data_dir;
@@ -474,7 +463,7 @@ enum err repair_lead_after_loss(const struct rebuild_options *options, char prob
 	is_empty = !e && !snapshot_install_may_be_due(data_dir) &&
 		   !unused_store_may_have_data(data_dir);
 	if (is_empty) {
-		remove_empty_database(data_dir);
+		unused_store_remove(data_dir);
 		state.member.history.repair.standing = STANDING_BEST_COPY;
 		e = pair_state_write(&state, problem);
 	}
@@ -485,6 +474,6 @@ enum err repair_lead_after_loss(const struct rebuild_options *options, char prob
 	e = repair_rebuild(options, &(struct check_report){0}, &outcome, problem);
 	/* The next start tries again only if it finds neither a stub nor a rebuilt database. */
 	if (e && e != ERR_LOCKED && !install_was_interrupted(data_dir))
-		remove_empty_database(data_dir);
+		unused_store_remove(data_dir);
 	return e;
 }

@@ -55,6 +55,7 @@ const struct data_file data_files[] = {
 	{"kedge.db.apart-*", DAMAGE_HARMLESS, .flags = FILE_KEPT},
 	{"kedge.db.unconfirmed-*", DAMAGE_HARMLESS, .flags = FILE_KEPT},
 	{"kedge.db.left-*", DAMAGE_HARMLESS, .flags = FILE_KEPT},
+	{"kedge.db.former-*", DAMAGE_HARMLESS, .flags = FILE_KEPT},
 	{"kedge.db.etcd-*", DAMAGE_HARMLESS, .flags = FILE_KEPT},
 	{"sync.left-*", .damage = DAMAGE_HARMLESS},
 

@@ -182,7 +182,7 @@ static enum err locked_by_other(const char *data_dir, int fd, char *problem)
 	pid[bytes > 0 ? bytes : 0] = 0;
 	pid[strcspn(pid, "\n")] = 0;
 	return problem_say(problem, ERR_STORAGE,
-			   "cannot use --data-dir %s: it is in use by another server (pid %s). "
+			   "cannot use --data-dir %s: it is " DATADIR_IN_USE " (pid %s). "
 			   "Stop that server, or choose another directory",
 			   data_dir, *pid ? pid : "unknown");
 }

@@ -8,6 +8,7 @@
 #include "shim/store/store.h"
 
 #define PEER_URLS_NAME "kedge.peer-urls" /* see peer_urls.h; it is no data */
+#define DATADIR_IN_USE "in use by another server" /* part of a message of datadir_lock() */
 
 /* Makes the directory (mode 0700) with its parents and takes its lock file, which the kernel lets
  * go when the process ends, however it ends. */

@@ -4,6 +4,7 @@
 #include "shim/base/clock.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
+#include "shim/base/small_file.h"
 #include "shim/store/files/datadir.h"
 
 #include <errno.h>
@@ -55,6 +56,18 @@ static void give_up(struct seen *seen, int why)
 	if (seen->fd >= 0)
 		close(seen->fd);
 	seen->fd = -1;
+}
+
+struct seen seen_read(const char *data_dir)
+{
+	char *path = datadir_path(data_dir, SEEN_NAME), line[LINE_BYTES];
+	ssize_t size = path ? small_file_read(path, line, sizeof(line)) : -1;
+	struct seen seen = {.fd = -1};
+
+	if (size > 0)
+		decode(&seen, line, (size_t)size);
+	free(path);
+	return seen;
 }
 
 void seen_open(struct seen *seen, const char *data_dir)

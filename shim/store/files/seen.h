@@ -32,6 +32,8 @@ struct seen {
 	int64_t due_ns;
 };
 
+/* Reads the file without creating it, for a store that is not open.  The result has no file. */
+struct seen seen_read(const char *data_dir);
 void seen_open(struct seen *seen, const char *data_dir);
 /* Writes it, if it says something else. */
 void seen_set(struct seen *seen, uint64_t cluster_id, int64_t revision);
