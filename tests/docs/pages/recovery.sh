@@ -16,8 +16,8 @@ new_machine() {
 
 restore() {
 	systemctl stop kedge.socket kedge.service
-	rm -r /var/lib/kedge/data
-	kedge snapshot restore backup.db --data-dir /var/lib/kedge/data
+	kedge snapshot restore backup.db --replace
+	kedge pair leave
 	systemctl start kedge
 }
 

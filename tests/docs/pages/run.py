@@ -21,7 +21,7 @@ from machine import Machine, shell_word
 from steps import Step, read_pages, read_steps
 
 RUN_ELSEWHERE = {"docs/tutorials/shop.md", "docs/how-to/add-a-worker.md",
-                 "docs/how-to/limit-the-hub.md"}  # by tests/shop/scenarios
+                 "docs/how-to/limit-the-hub.md", "docs/how-to/set-up-kubeadm.md"}  # by tests/shop/scenarios
 JOURNEYS = Path("tests/docs/pages/journeys")
 # The commands that have subcommands.
 GROUPS = ("auth", "config", "conflicts", "fleet", "image", "k3s", "pair", "pending", "rules", "setup", "site",
