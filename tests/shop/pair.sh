@@ -43,10 +43,14 @@ write_once() {
 		--json "{\"metadata\": {\"name\": \"$name\"}}" && echo "$name $(now_ms)" >>"$work/acknowledged"
 }
 
-# Writes at the virtual IP twice a second, until the scenario ends, and for at most two hours.
 start_client() {
-	local scenario=$BASHPID deadline=$((SECONDS + 7200))
 	on first tar -C /var/lib/rancher/k3s/server/tls -c server-ca.crt client-admin.{crt,key} | tar -x -C "$work"
+	start_writing
+}
+
+# Writes at the virtual IP twice a second, until the scenario ends, and for at most two hours.
+start_writing() {
+	local scenario=$BASHPID deadline=$((SECONDS + 7200))
 	: >"$work/acknowledged"
 	retry 60 write_once "$VIRTUAL_IP" || return
 	while alive "$scenario" && [ $SECONDS -lt $deadline ]; do

@@ -36,10 +36,19 @@ build_package() ( # DIRECTORY
 	[ -n "$package" ] && cp "$package" "$1/"
 )
 
+prepare_kubeadm() {
+	local etcd
+	export MORE_PROGRAMS="kubeadm kubelet"
+	etcd=$("$root/tests/kube/build-etcd.sh") && ln -s "${etcd##*$'\n'}" "$work/etcd"
+	built $? "etcd cannot be built here"
+	if ! printf '%s\n' "${scenarios[@]}" | grep -qv ^kubeadm-; then mkdir "$work/no-k3s" && K3S_BIN=$work/no-k3s; fi
+}
+
 prepare() {
 	local base
 	base=$("$here/base.sh")
 	built $? "the machines' root file system cannot be built here"
+	[[ ${scenarios[*]} != *kubeadm-* ]] || prepare_kubeadm
 	K3S_BIN=${K3S_BIN:-$("$root/tests/kube/k3s/build.sh")}
 	built $? "k3s cannot be built here"
 	KUBE_BIN=${KUBE_BIN:-$(set -o pipefail && "$root/tests/kube/build.sh" | sed -n 's/^KUBE_BIN=//p')}

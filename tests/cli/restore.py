@@ -1,0 +1,281 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""restore.py KEDGE [SCENARIO...] : restores and imports in place, and servers that have lost their identity."""
+import itertools
+import json
+import pathlib
+import shutil
+import subprocess
+import sys
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+from checks import Skipped, eventually, require  # noqa: E402
+from machines import (PREFIX, TWIN, Etcd, Member, becomes_healthy, hub_and_site, run_all, single,  # noqa: E402
+                      start_hub, status)
+
+CONTROLLER_KEY = "/registry/serviceaccounts/kube-system/default"
+STOPPED = "--peer-is-stopped"
+
+
+def save(member, name="backup.db"):
+    path = member.directory.parent / name
+    member.must("snapshot", "save", path)
+    return path
+
+
+def restore(member, snapshot, *flags):
+    return member.ask("snapshot", "restore", snapshot, "--replace", *flags)
+
+
+def refuses(member, cause, *words):
+    database = member.directory / "kedge.db"
+    before = database.exists() and database.stat().st_ino
+    done = member.command(*words)
+    require(f"{words} is refused, because {cause}: {done.stderr}", done.returncode in (1, 2) and cause in done.stderr)
+    require("the database stays", before == (database.exists() and database.stat().st_ino))
+
+
+def refuses_restore(member, snapshot, cause, *flags):
+    refuses(member, cause, "snapshot", "restore", snapshot, "--replace", *flags)
+
+
+def replicate(shop, hub, name):
+    shop.put(PREFIX + name, "x")
+    eventually(f"the twin has {name}", lambda: TWIN + PREFIX + name in hub.keys())
+
+
+def lacks_identity(member):
+    eventually("the server runs", lambda: status(member))
+    return any(problem.get("condition") == "identity-missing" for problem in status(member)["problems"])
+
+
+def watch_for_restarts(member):
+    """Returns the file with which the server asks systemd to restart the controllers."""
+    runtime = member.directory.with_suffix(".run")
+    runtime.mkdir()
+    member.launcher = ["env", f"RUNTIME_DIRECTORY={runtime}"]
+    return runtime / "restart-controllers"
+
+
+def server(site):
+    member = single(site)
+    member.put("old")
+    snapshot = save(member)
+    member.put("new")
+    refuses_restore(member, snapshot, "a server is using")
+    require("a dry run works beside the server", restore(member, snapshot, "--dry-run")["dry-run"])
+    require("and changes nothing", member.keys() == {"old", "new"})
+    member.kill()
+    refuses(member, "not empty", "snapshot", "restore", snapshot)
+    refuses_restore(member, snapshot, "reuse revisions", "--keep-history")
+    refuses_restore(member, member.log, "not a snapshot")
+    kept = restore(member, snapshot)["kept"]
+    member.start()
+    require("the server has the snapshot's keys", member.keys() == {"old"})
+    becomes_healthy(member)
+
+    member.put("newer")
+    seen = member.revision()
+    member.stop()
+    restore(member, snapshot)
+    member.start()
+    require("a second restore reuses no revision", member.keys() == {"old"} and member.revision() > seen)
+    becomes_healthy(member)
+
+    member.stop()
+    undo = site.directory / "undo.db"
+    subprocess.run([site.program, "snapshot", "save", undo, "--data-dir", kept], check=True, capture_output=True)
+    restore(member, undo)
+    member.start()
+    require("the kept database has the writes in its WAL", member.keys() == {"old", "new"})
+
+
+def damaged(site, damage):
+    hub, member = hub_and_site(site)
+    replicate(member, hub, "old")
+    snapshot = save(member)
+    member.kill()
+    database = member.directory / "kedge.db"
+    database.unlink()
+    if damage != "missing":
+        database.write_bytes(b"x" * int(damage))
+    wal = (member.directory / "kedge.db-wal").read_bytes()
+    kept = pathlib.Path(restore(member, snapshot)["kept"])
+    require("the WAL is kept", (kept / "kedge.db-wal").read_bytes() == wal)
+    member.start()
+    require("the server has the snapshot's keys", PREFIX + "old" in member.keys())
+    becomes_healthy(member)
+
+
+def controllers(site):
+    member = Member(site, "single")
+    request = watch_for_restarts(member)
+    member.start()
+    member.put(CONTROLLER_KEY)
+    snapshot = save(member)
+    member.stop()
+    restore(member, snapshot)
+    member.start()
+    eventually("the restart is requested", request.exists)
+    require("before clients are served", not status(member))
+    eventually("the server runs", lambda: status(member))
+    request.unlink()
+    member.stop()
+    member.start()
+    require("the next start requests none", member.keys() == {CONTROLLER_KEY} and not request.exists())
+
+
+def site_or_hub(site, role):
+    hub, shop = hub_and_site(site)
+    member = hub if role == "hub" else shop
+    replicate(shop, hub, "old")
+    snapshot = save(member)
+    replicate(shop, hub, "new")
+    member.stop()
+    restore(member, snapshot)
+    member.start()
+    replicate(shop, hub, "newer")
+    eventually("the later write returns", lambda: PREFIX + "new" in shop.keys() and TWIN + PREFIX + "new" in hub.keys())
+    becomes_healthy(hub, shop)
+
+
+def foreign(site):
+    hub, shop = hub_and_site(site)
+    other = Member(site, "other")
+    hub.invite(other, "other")
+    other.start()
+    other.put(PREFIX + "theirs", "x")
+    replicate(shop, hub, "ours")
+    eventually("the other site syncs", lambda: f"/sites/other{PREFIX}theirs" in hub.keys())
+    own, of_other, of_hub = save(shop), save(other, "other.db"), save(hub, "hub.db")
+    shop.stop()
+    hub.stop()
+    for member, snapshot in (shop, of_other), (shop, of_hub), (hub, own):
+        refuses_restore(member, snapshot, "another site")
+        refuses_restore(member, snapshot, "another site", "--dry-run")
+    shop.delete_database()
+    refuses_restore(shop, of_other, "another site")
+    restore(shop, own)
+
+
+def replaced_machine(site):
+    hub, shop = hub_and_site(site)
+    replicate(shop, hub, "old")
+    snapshot = save(shop)
+    shop.stop()
+    new = Member(site, "new")
+    new.must("join", hub.ask("site", "replace", "shop", "--address", hub.sync_address)["token"])
+    new.start()
+    replicate(new, hub, "new")
+    becomes_healthy(new)
+    new.stop()
+    restore(new, snapshot)
+    new.start()
+    eventually("the site has both objects", lambda: {PREFIX + "old", PREFIX + "new"} <= new.keys())
+
+
+def pair(site, which):
+    a, b = site.create(witness=True)
+    a.put(CONTROLLER_KEY)
+    snapshot = save(a)
+    a.put("new")
+    member, peer = (a, b) if which == "first" else (b, a)
+    requests = [watch_for_restarts(a), watch_for_restarts(b)]
+    member.stop()
+    refuses_restore(member, snapshot, "is running", STOPPED)
+    peer.stop()
+    refuses_restore(member, snapshot, STOPPED)
+    shutil.copy(peer.directory / "kedge.db", member.directory / "kedge.db.copy")
+    restore(member, snapshot, STOPPED)
+    member.start()
+    eventually("the restored member leads", lambda: member.role() == "leads alone")
+    peer.start()
+    eventually("the other member serves the restored data", lambda: peer.role() == "follows")
+    require("each member has requested a restart", all(request.exists() for request in requests))
+    site.serves("old", CONTROLLER_KEY)
+    require("the later write is kept", "new" in site.kept_keys(peer))
+
+
+def interrupted(site, kind, call):
+    """Kills the restore before each of its system calls of one kind."""
+    if subprocess.run(["strace", "true"], capture_output=True).returncode:
+        raise Skipped("strace does not work here")
+    member = Member(site, "member")
+    flags = [STOPPED] if kind == "pair" else []
+    if flags:
+        member.must("pair", "create", "--address", site.new_address(), "--witness", "none")
+    member.start()
+    member.put("old")
+    snapshot = save(member)
+    for number in itertools.count(1):
+        member.put("new")
+        seen = member.revision()
+        member.kill()
+        done = subprocess.run(["strace", "-f", "-o", site.directory / "trace", "-e", f"trace=/^{call}", "-e",
+                               f"inject=/^{call}:signal=KILL:when={number}", site.program, "snapshot", "restore",
+                               snapshot, "--replace", *flags, "--data-dir", member.directory], capture_output=True)
+        require(f"the restore succeeds or is killed: {done.stderr}", done.returncode in (0, -9))
+        member.start()
+        state = member.keys(), member.revision() > seen + 1000
+        require(f"kill {number} leaves the old state or the new one, not {state}",
+                state[0] == {"old", "new"} or state == ({"old"}, True))
+        if done.returncode == 0:
+            break
+    require("the restore was interrupted, and then ended", number > 1 and state[0] == {"old"})
+    inodes = [path.stat().st_ino for path in member.directory.glob("**/kedge.db")]
+    require("no kept database is a link to another", len(inodes) == len(set(inodes)))
+
+
+def lost_identity(site, role):
+    if role == "pair":
+        old = site.create()[0]
+    else:
+        hub, shop = hub_and_site(site)
+        replicate(shop, hub, "old")
+        old = hub if role == "hub" else shop
+    require("the old server has its identity", not lacks_identity(old))
+    new = Member(site, "new")
+    new.flags = ["--sync-listen", site.new_address()] if role == "hub" else []
+    notes = new.ask("snapshot", "restore", save(old))["notes"]
+    require(f"the restore names the directory: {notes}", ("`pair`" if role == "pair" else "`sync`") in json.dumps(notes))
+    for _ in range(2):
+        new.start()
+        require("the server reports it", lacks_identity(new) and new.command("status", "--check").returncode == 1)
+        new.stop()
+    if role == "hub":
+        shutil.rmtree(new.directory / "sync")
+        shutil.copytree(old.directory / "sync", new.directory / "sync")
+    else:
+        new.must(*(["pair"] if role == "pair" else []), "leave")
+    new.start()
+    require("the remedy works", not lacks_identity(new))
+
+
+def import_in_place(site):
+    etcd = Etcd(site, "etcd")
+    etcd.start()
+    etcd.put("old")
+    words = "import", "--endpoints", "http://" + etcd.address
+    member = single(site)
+    refuses(member, "a server is using", *words)
+    member.stop()
+    member.must(*words)
+    member.start()
+    require("the server has the imported keys", member.keys() == {"old"})
+    becomes_healthy(member)
+    member.stop()
+    refuses(member, "not empty", *words)
+    joined = single(site, "joined")
+    joined.stop()
+    start_hub(site).invite(joined)
+    refuses(joined, "not empty", *words)
+
+
+if __name__ == "__main__":
+    SCENARIOS = ["pair:first", "pair:second", "controllers", "server", "damaged:missing", "damaged:0",
+                 "damaged:8192", "site_or_hub:site", "site_or_hub:hub", "foreign", "replaced_machine",
+                 "import_in_place",
+                 *(f"lost_identity:{role}" for role in ("site", "hub", "pair")),
+                 *(f"interrupted:{kind}:{call}" for kind in ("single", "pair")
+                   for call in ("link", "rename", "unlink", "symlink"))]
+    sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
