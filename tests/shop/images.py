@@ -43,6 +43,8 @@ def contents(work: Path, kind: str) -> tuple[Files, dict[str, list[str]]]:
         return {"coredns": (work / "k3s/coredns").read_bytes()}, {"Entrypoint": ["/coredns"]}
     if kind == "etcd" or kind.startswith("kube-"):
         return {"bin": None, f"bin/{kind}": (work / ("etcd" if kind == "etcd" else "kube") / kind).read_bytes()}, {}
+    if kind == "exits":
+        return {"true": busybox.read_bytes()}, {"Entrypoint": ["/true"]}
     if kind == "no-shell":
         return ({**init, "bin/httpd": busybox.read_bytes(), "index.html": "/etc/hostname"},
                 {"Entrypoint": ["catatonit", "--", "httpd", "-f", "-h", "/"]})
@@ -100,7 +102,7 @@ def main() -> None:
     parser.add_argument("work", type=Path)
     parser.add_argument("--push", metavar="URL")
     parser.add_argument("--login", metavar="USER:PASSWORD", default="")
-    parser.add_argument("images", nargs="+", metavar="NAME:TAG=box|no-shell|pause|coredns|etcd|kube-PROGRAM")
+    parser.add_argument("images", nargs="+", metavar="NAME:TAG=box|no-shell|pause|exits|coredns|etcd|kube-NAME")
     options = parser.parse_args()
     images = {name: build(options.work, name, kind) for name, kind in (item.split("=") for item in options.images)}
     if options.push:

@@ -9,7 +9,7 @@ push_kubeadm_images() {
 		name=${image##*/} name=${name%:*}
 		case $name in
 		kube-apiserver | kube-controller-manager | kube-scheduler | etcd) push_image "$image" "$name" ;;
-		*) push_image "$image" pause ;;
+		*) push_image "$image" exits ;; # The check before an upgrade runs the image "pause" as a Job.
 		esac || return
 	done
 }

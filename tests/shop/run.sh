@@ -41,7 +41,9 @@ prepare_kubeadm() {
 	export MORE_PROGRAMS="kubeadm kubelet"
 	etcd=$("$root/tests/kube/build-etcd.sh") && ln -s "${etcd##*$'\n'}" "$work/etcd"
 	built $? "etcd cannot be built here"
-	if ! printf '%s\n' "${scenarios[@]}" | grep -qv ^kubeadm-; then mkdir "$work/no-k3s" && K3S_BIN=$work/no-k3s; fi
+	if ! printf '%s\n' "${scenarios[@]}" | grep -v ^kubeadm- >/dev/null; then
+		mkdir "$work/no-k3s" && K3S_BIN=$work/no-k3s
+	fi
 }
 
 prepare() {

@@ -44,7 +44,7 @@ lose() { # NAME
 renew() { # NAME
 	# shellcheck disable=SC2016 # the machine's shell expands the variable
 	on "$1" sh -ec 'cd /etc/kubernetes; old=$(cat pki/apiserver.crt); kubeadm certs renew all
-		[ "$(cat pki/apiserver.crt)" != "$old" ]; mkdir held; mv manifests/*.yaml held/
+		new=$(cat pki/apiserver.crt); [ "$new" != "$old" ]; mkdir held; mv manifests/*.yaml held/
 		timeout 120 sh -c "while pgrep -x kube-apiserver; do sleep 1; done"; mv held/* manifests/; rmdir held' &&
 		retry 180 api "$(address_of "$1")" /readyz
 }
