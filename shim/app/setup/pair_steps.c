@@ -281,8 +281,8 @@ bool pair_steps_finish(struct setup *setup, const struct machine_plan *plan)
 	if (plan->setup_token || (plan->member.others[0][0] && !has_met_peer(&plan->member)))
 		return pair_steps_await_peer(setup, NULL) ||
 		       setup_fail("this machine is not in sync with the other one at %s, so do not "
-				  "start Kubernetes yet. To see why, run `kedge pair status`",
-				  plan->member.others[0]);
+				  "start %s yet. To see why, run `kedge pair status`",
+				  plan->member.others[0], plan->distribution->name);
 	if (plan->is_member && !lacks_peer(&plan->member) &&
 	    !invocation_has(setup->call, "--replace-member")) {
 		if (!setup->is_dry_run)
