@@ -119,7 +119,7 @@ static enum err check_allowed(const struct row_plan *plan, char *problem)
 				problem, ERR_DAMAGED,
 				"%s. Nothing was changed. To continue with all data that is "
 				"intact, run `kedge repair --accept-loss`. To return to a "
-				"backup instead, restore it into a new --data-dir",
+				"backup instead, run `kedge snapshot restore FILE --replace`",
 				loss_texts[i].text);
 	if (!options->is_automatic)
 		return check_space(options->data_dir, used_bytes, problem);
@@ -153,7 +153,7 @@ static enum err check_format(const struct rebuild *rebuild)
 		return problem_say(
 			rebuild->problem, ERR_DAMAGED,
 			"a newer kedge or another program has written %s, so this version "
-			"cannot repair it. Restore a snapshot into a new --data-dir",
+			"cannot repair it. Run `kedge snapshot restore FILE --replace`",
 			rebuild->db_path);
 	return ERR_OK;
 }

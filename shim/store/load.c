@@ -202,7 +202,7 @@ enum err load_all(struct store *store, struct conn *conn, char problem[STORE_PRO
 		return problem_say(
 			problem, e,
 			"cannot load %s: the database is corrupt. `kedge check` shows the details. "
-			"If no repair succeeds, restore a snapshot into a new --data-dir",
+			"If no repair succeeds, restore a snapshot with --replace",
 			store->db_path);
 	if (e)
 		return problem_say(problem, e, "cannot load %s: %s. See the log for details",

@@ -59,7 +59,7 @@ static enum err explain(const char *db_path, enum err e, char *problem)
 	if (e != ERR_LOCKED)
 		return problem_say(problem, e,
 				   "cannot open %s: %s. Check the log and the disk, or restore "
-				   "a snapshot into a new --data-dir",
+				   "a snapshot with --replace",
 				   db_path, err_text(e));
 	rival_words(db_path, RIVAL_WRITES, who, sizeof(who));
 	return problem_say(problem, e,

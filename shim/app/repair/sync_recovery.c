@@ -22,7 +22,7 @@
 
 #define LOSSES_OF_RECORDS (LOSS_RECORDS | LOSS_OUTDATED)
 #define LOSSES_OF_ANY_KEY (LOSS_ROWS | LOSSES_OF_RECORDS)
-#define REMEDY "Restore a snapshot into a new --data-dir, or run `kedge repair --accept-loss`"
+#define REMEDY "Run `kedge snapshot restore FILE --replace`, or `kedge repair --accept-loss`"
 
 /* What the files of a data directory show.  Nothing may be decided from it after an error. */
 struct server_files {
@@ -153,7 +153,8 @@ static enum err check_no_shared_sites(const struct sync_loss *loss)
 			return problem_say(
 				loss->problem, ERR_DAMAGED,
 				"the lost objects could be deleted at this hub's shared sites. "
-				"Restore a snapshot into a new --data-dir. Without one, move the "
+				"Run `kedge snapshot restore FILE --replace`. Without a snapshot, "
+				"move the "
 				"files kedge.db* out of the data directory and start the hub, to "
 				"which the sites then send their objects again");
 	return ERR_OK;

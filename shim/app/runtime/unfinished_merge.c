@@ -4,44 +4,28 @@
 #include "shim/base/log.h"
 #include "shim/store/client_wait.h"
 
-#include <limits.h>
-#include <stdio.h>
-#include <string.h>
+#define RESTORE "`kedge snapshot restore SNAPSHOT --replace"
+#define OR_RESTORE " Otherwise, stop the server, and run " RESTORE "`."
 
-#define OR_RESTORE " Otherwise, restore a snapshot into a new data directory."
-
-static const char *recovery_remedy(const char *data_dir)
-{
-	static _Thread_local char text[2 * KIB];
-	int length = (int)strlen(data_dir);
-
-	while (length > 1 && data_dir[length - 1] == '/')
-		length--;
-	snprintf(text, sizeof(text),
-		 "Connect the site to its hub, resume sync if it is paused, and approve the "
-		 "changes in `kedge pending list`. "
-		 "That keeps all intact data. If the site cannot wait, stop the server. "
-		 "`kedge repair --accept-loss` keeps the intact changes that the hub lacks, but "
-		 "may serve an empty cluster, and Kubernetes stops the Pods that are "
-		 "missing. After that command, clients wait for about 20 more seconds. "
-		 "A snapshot is consistent, but drops all later changes that the hub "
-		 "lacks. Restore it with `D='%.*s'; mv \"$D\" \"$D.old\" && kedge snapshot restore "
-		 "SNAPSHOT --data-dir \"$D\" && cp -a \"$D.old/sync\" \"$D\"`, and keep the old "
-		 "directory, which has the only copy of those changes.",
-		 length, data_dir);
-	return text;
-}
+static const char recovery_remedy[] =
+	"Connect the site to its hub, resume sync if it is paused, and approve the "
+	"changes in `kedge pending list`. "
+	"That keeps all intact data. If the site cannot wait, stop the server. "
+	"`kedge repair --accept-loss` keeps the intact changes that the hub lacks, but "
+	"may serve an empty cluster, and Kubernetes stops the Pods that are "
+	"missing. After that command, clients wait for about 20 more seconds. "
+	"A snapshot is consistent, but drops all later changes that the hub "
+	"lacks. Restore it with " RESTORE "`, and keep the old "
+	"database, which has the only copy of those changes.";
 
 const char *unfinished_merge_remedy(const struct program *program)
 {
 	if (client_wait_has(program->store, CLIENT_WAIT_RECOVERY) && program->pair)
 		return "Connect the site to its hub, and approve the changes in `kedge pending"
-		       " list`. Without the hub, stop both members, and move the files kedge.db*"
-		       " out of both data directories. Then run `kedge snapshot restore SNAPSHOT"
-		       " --data-dir DIR` on one member, and start both. If that member"
-		       " waits, run `kedge pair promote --force` on it.";
+		       " list`. Without the hub, stop both members, and run " RESTORE
+		       " --peer-is-stopped` on one. Start that member, and then the other.";
 	if (client_wait_has(program->store, CLIENT_WAIT_RECOVERY))
-		return recovery_remedy(program->config.data_dir);
+		return recovery_remedy;
 	if (client_wait_has(program->store, CLIENT_WAIT_RESYNC) && !program->sync)
 		return "Start the server with its previous sync configuration and identity; the hub"
 		       " does not have to be reachable." OR_RESTORE;

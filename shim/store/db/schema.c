@@ -53,7 +53,7 @@ static enum err probe_failed(sqlite3 *db, const char *path, char *problem)
 		return problem_say(
 			problem, ERR_DAMAGED,
 			"cannot open %s: the database is corrupt (%s). Run `kedge check` for "
-			"details, or restore a snapshot into a new --data-dir",
+			"details, or restore a snapshot with --replace",
 			path, sqlite3_errmsg(db));
 	return problem_say(
 		problem, ERR_STORAGE,

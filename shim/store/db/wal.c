@@ -48,7 +48,7 @@ static enum err check_size(const struct wal_scan *scan, const char *path, const 
 		      (long long)scan->recovered, path, expected, (long long)pages),
 		"cannot open %s: it is too short for %s. If you replaced the database with a copy, "
 		"move the old -wal and -shm files away and start again. Otherwise, restore a "
-		"snapshot into a new --data-dir",
+		"snapshot with --replace",
 		db_path, path);
 }
 

@@ -205,12 +205,18 @@ def site_loses_both_databases(site, how):
         eventually("the members have met", lambda: "better data" in json.dumps(status(b)))
         require("the empty member does not lead", not happens(lambda: a.role() != "waits", 3))
         b.must("pair", "promote", "--force")
+    elif how == "replace":
+        site.stop()
+        b.must("snapshot", "restore", snapshot, "--replace", "--peer-is-stopped")
+        b.start()
+        b.becomes("leads alone")
+        a.start()
     else:
         hub.start()
     for member in a, b:
         ledger.check(member)
     require("the users are kept", a.call("auth/user/list").get("users") == ["carol"])
-    if how != "restore":
+    if how not in ("restore", "replace"):
         ledger.write(a, 1)
         ledger.check(hub, TWIN)
 
@@ -748,7 +754,8 @@ SCENARIOS = """member_repairs_itself:leader:witness site_repairs_itself single_s
 LONG = """no_copy_is_intact:value:stop alone_with_a_lost_value member_repairs_itself:follower:witness
     member_repairs_itself:leader:none both_corrupt:value only_copy_is_corrupt:acknowledge peer_has_an_old_release
     running_leader_loses_its_wal hub_is_a_pair promoted_member_overwrites_a_lost_value first_pages_are_lost:0
-    site_loses_both_databases:promote site_loses_both_databases:restore peer_waits_for_a_rebuild
+    site_loses_both_databases:promote site_loses_both_databases:restore site_loses_both_databases:replace
+    peer_waits_for_a_rebuild
     key_is_given_up_while_the_peer_runs:follower:stays key_is_given_up_while_the_peer_runs:leader:dies
     repair_by_root_is_killed read_fails_once:kedge.db:2 read_fails_once:kedge.db-wal:1
     both_lose_writes:cut-1:cut-2 both_lose_writes:cut-1:rollback-2 both_lose_writes:cut-2:rollback-1
