@@ -404,6 +404,16 @@ static void begin_again(struct engine *engine, int64_t seen, int64_t doubt_from,
 	begin(engine, &old, common, seen, why);
 }
 
+/* A follower's watermark says that the other member has continued this history.  That is not true
+ * of a database that a restore has put in its place: the vector would claim the writes that the
+ * snapshot lacks, and peers would take those for deleted. */
+static bool continues_peer(const struct engine *engine)
+{
+	int64_t restored = store_restored(engine->store);
+
+	return engine->config.is_handed_over && (!restored || newest_recorded(engine) > restored);
+}
+
 void heal_start(struct engine *engine)
 {
 	struct stamper *stamper = engine->stamper;
@@ -423,7 +433,7 @@ void heal_start(struct engine *engine)
 		begin_first(engine);
 		return;
 	}
-	why = engine->config.is_handed_over ? NULL : suspicion(engine, &watermark, is_there);
+	why = continues_peer(engine) ? NULL : suspicion(engine, &watermark, is_there);
 	if (!why && doubt_from)
 		why = "clients wrote while the disk was too full to record a new incarnation";
 	if (engine->heal.old.incarnation && !why) {
