@@ -111,7 +111,7 @@ enum severity {
 	X(NOT_REPLICATED, "KedgeNotReplicated", INFO, \
 	  "`kedge status` at the hub that serves the site names them and the causes.") \
 	X(PREFIX_MISMATCH, "KedgePrefixMismatch", CRITICAL, \
-	  "Run `kedge status` to see which `registry:` the rule files need.") \
+	  "Run `kedge status` at the site; it names the prefix and the remedy.") \
 	X(POD_ACCESS_BROKEN, "KedgePodAccessBroken", WARNING, \
 	  "Run `kedge status` to see the cause.") \
 	X(CONFLICT_JOURNAL_FULL, "KedgeConflictJournalFull", WARNING, \

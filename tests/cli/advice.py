@@ -37,7 +37,8 @@ MORE_BAD = {"commit-delay": ["5s"], "max-txn-ops": ["0"], "max-request-bytes": [
             "listen-client-urls": ["unix://"], "self-signed-cert-validity": ["0"]}
 
 # Words that take a command beyond the validation of its flags. Other commands get only their required words.
-COMMAND_NEEDS = {"setup k3s": "--virtual-ip=10.0.0.10 --witness=none --pod-access=logs --pod-access-namespaces=a",
+PAIR = "--virtual-ip=10.0.0.10 --witness=none --pod-access=logs --pod-access-namespaces=a"
+COMMAND_NEEDS = {"setup k3s": PAIR, "setup kubeadm": PAIR,
                  "site add": "new --address=127.0.0.1:1",
                  "pair promote": "--site=shop", "get": "pods", "witness": "--listen=127.0.0.1:2393",
                  "fleet status": "--wait shop", "pair set": "--policy=safe"}

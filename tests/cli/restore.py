@@ -39,6 +39,11 @@ def refuses_restore(member, snapshot, cause, *flags):
     refuses(member, cause, "snapshot", "restore", snapshot, "--replace", *flags)
 
 
+def configmap(name):
+    return json.dumps({"apiVersion": "v1", "kind": "ConfigMap",
+                       "metadata": {"name": name, "namespace": "shop", "uid": name}})
+
+
 def replicate(shop, hub, name):
     shop.put(PREFIX + name, "x")
     eventually(f"the twin has {name}", lambda: TWIN + PREFIX + name in hub.keys())
@@ -67,6 +72,7 @@ def server(site):
     require("and changes nothing", member.keys() == {"old", "new"})
     member.kill()
     refuses(member, "not empty", "snapshot", "restore", snapshot)
+    refuses_restore(Member(site, "mistyped"), snapshot, "No such file")
     refuses_restore(member, snapshot, "reuse revisions", "--keep-history")
     refuses_restore(member, member.log, "not a snapshot")
     kept = restore(member, snapshot)["kept"]
@@ -148,14 +154,31 @@ def foreign(site):
     replicate(shop, hub, "ours")
     eventually("the other site syncs", lambda: f"/sites/other{PREFIX}theirs" in hub.keys())
     own, of_other, of_hub = save(shop), save(other, "other.db"), save(hub, "hub.db")
+    plain = single(site)
+    plain.put(PREFIX + "unrelated")
+    of_plain = save(plain, "plain.db")
     shop.stop()
     hub.stop()
-    for member, snapshot in (shop, of_other), (shop, of_hub), (hub, own):
-        refuses_restore(member, snapshot, "another site")
-        refuses_restore(member, snapshot, "another site", "--dry-run")
+    for member, snapshot in (shop, of_other), (shop, of_hub), (hub, own), (shop, of_plain), (hub, of_plain):
+        refuses_restore(member, snapshot, "another server")
+        refuses_restore(member, snapshot, "another server", "--dry-run")
     shop.delete_database()
-    refuses_restore(shop, of_other, "another site")
+    refuses_restore(shop, of_other, "another server")
     restore(shop, own)
+
+
+def before_the_join(site):
+    hub, shop = start_hub(site), single(site)
+    shop.put(PREFIX + "old", "x")
+    snapshot = save(shop)
+    hub.invite(shop)
+    shop.stop()
+    shop.start()
+    replicate(shop, hub, "new")
+    shop.stop()
+    restore(shop, snapshot)
+    shop.start()
+    eventually("the site has both objects", lambda: {PREFIX + "old", PREFIX + "new"} <= shop.keys())
 
 
 def replaced_machine(site):
@@ -194,6 +217,39 @@ def pair(site, which):
     require("each member has requested a restart", all(request.exists() for request in requests))
     site.serves("old", CONTROLLER_KEY)
     require("the later write is kept", "new" in site.kept_keys(peer))
+
+
+def paired(site, role, which):
+    """The pair is a site or a hub. Its own writes after the snapshot must return from the other side."""
+    if role == "site":
+        other, prefix, other_prefix = start_hub(site), PREFIX, TWIN + PREFIX
+        a, b = site.create(hub=other)
+        eventually("both members are the site", (b.directory / "sync/site.pem").exists)
+    else:
+        address = site.new_address()
+        site.flags = {name: ["--sync-listen", address] for name in "ab"}
+        other, prefix, other_prefix = Member(site, "shop"), TWIN + PREFIX, PREFIX
+        a, b = site.create()
+        other.must("join", a.ask("site", "add", "shop", "--address", address)["token"])
+        other.start()
+
+    def write(member, name):
+        member.put(prefix + name, configmap(name))
+        eventually(f"{name} replicates", lambda: other_prefix + name in other.keys())
+
+    write(a, "before")
+    site.lead(a)
+    snapshot = save(a)
+    write(a, "later")
+    site.stop()
+    member, peer = (a, b) if which == "leader" else (b, a)
+    restore(member, snapshot, STOPPED)
+    member.start()
+    write(member, "restored")
+    eventually("the later write returns", lambda: prefix + "later" in member.keys())
+    peer.start()
+    site.in_sync()
+    require("the other side keeps it", other_prefix + "later" in other.keys())
 
 
 def interrupted(site, kind, call):
@@ -274,7 +330,8 @@ def import_in_place(site):
 if __name__ == "__main__":
     SCENARIOS = ["pair:first", "pair:second", "controllers", "server", "damaged:missing", "damaged:0",
                  "damaged:8192", "site_or_hub:site", "site_or_hub:hub", "foreign", "replaced_machine",
-                 "import_in_place",
+                 "import_in_place", "before_the_join",
+                 *(f"paired:{role}:{which}" for role in ("site", "hub") for which in ("leader", "follower")),
                  *(f"lost_identity:{role}" for role in ("site", "hub", "pair")),
                  *(f"interrupted:{kind}:{call}" for kind in ("single", "pair")
                    for call in ("link", "rename", "unlink", "symlink"))]

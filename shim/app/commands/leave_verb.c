@@ -29,7 +29,7 @@ static enum err check_role(const char *data_dir, const struct data_roles *roles,
 				   "this server is a hub. To remove one of its sites, run `kedge "
 				   "site remove NAME`");
 	if (!roles->is_site && origin_find_missing(data_dir, NULL) != MISSING_SITE)
-		return problem_say(problem, ERR_MALFORMED, "this server has not joined a hub");
+		return problem_say(problem, ERR_MALFORMED, "%.300s has not joined a hub", data_dir);
 	if (pair_state_read(data_dir, &member) && !strcmp(member.witness, PAIR_HUB))
 		return problem_say(problem, ERR_MALFORMED,
 				   "the hub is the witness of this pair. While both members run, "
@@ -86,7 +86,10 @@ int leave_run(const struct invocation *call)
 	     "shows\n"
 	     "the site as disconnected until you run `kedge site remove NAME` there.");
 	if (roles.is_member)
-		puts("Run the same command on the other member before you start either one.");
-	verb_print_start(data_dir);
+		puts("Run the same command on the other member before you start either one. "
+		     "Otherwise\n"
+		     "this member gets the site's identity back.");
+	else
+		verb_print_start(data_dir);
 	return EXIT_OK;
 }

@@ -186,8 +186,7 @@ static int print_import(const struct migration *migration, const struct source *
 	if (migration->k3s_note[0])
 		print_note(migration->k3s_note);
 	if (location_is_of_service(migration->data_dir))
-		puts("When the old datastore has stopped, start kedge with: systemctl enable --now "
-		     "kedge.socket kedge.service");
+		puts("When the old datastore has stopped, start kedge with: kedge setup server");
 	else
 		verb_print_start(migration->data_dir);
 	return EXIT_OK;

@@ -58,7 +58,8 @@ static void collect_notes(const struct in_place_restore *restore, bool is_in_pla
 		notes->list[notes->count++] = start_order;
 	if (!missing)
 		return;
-	snprintf(notes->identity, sizeof(notes->identity), "%s %s",
+	snprintf(notes->identity, sizeof(notes->identity),
+		 "%s %s A copy that you only read needs no identity.",
 		 missing_identity_texts[missing].cause, missing_identity_texts[missing].remedy);
 	notes->list[notes->count++] = notes->identity;
 }
@@ -140,10 +141,9 @@ static const char *check_usage(const struct invocation *call)
 		       : NULL;
 }
 
-static int restore_and_report(const struct invocation *call, struct in_place_restore *restore)
+static int restore_and_report(const struct invocation *call, struct in_place_restore *restore,
+			      bool is_in_place)
 {
-	const bool is_in_place =
-		invocation_has(call, "--replace") && user_path_may_exist(restore->data_dir);
 	char problem[STORE_PROBLEM_BYTES] = "";
 	struct restore_notes notes = {0};
 	struct input_file input;
@@ -182,5 +182,11 @@ int snapshot_restore_run(const struct invocation *call)
 	if (mistake)
 		return verb_usage_error(call, "%s", mistake);
 	status = location_find_target(call, &location);
-	return status ? status : restore_and_report(call, &restore);
+	if (status)
+		return status;
+	/* Only the installed service may have lost its whole directory; any other is mistyped. */
+	return restore_and_report(
+		call, &restore,
+		invocation_has(call, "--replace") &&
+			(!location.is_service || user_path_may_exist(location.data_dir)));
 }

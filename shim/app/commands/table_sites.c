@@ -199,7 +199,8 @@ const struct command site_commands[] = {
 		.name = "leave",
 		.summary = "Stop being a site, and keep the data",
 		.details = "Stop the server first, and in a pair run the command on both stopped "
-			   "members. The site's identity is renamed to sync.left-N. The hub is not "
+			   "members. Such a pair first needs another witness than the hub, or "
+			   "none. The site's identity is renamed to sync.left-N. The hub is not "
 			   "contacted, and its twin stays as it is.",
 		.examples = "kedge leave",
 		.flags = FLAGS(PEER_IS_STOPPED),

@@ -11,7 +11,8 @@
 
 #define NOT_SERVING "This member is not serving: "
 #define REPLACE_IT \
-	"run `kedge pair replace`, or `kedge setup k3s --replace-member` if kedge has set up k3s."
+	"run `kedge pair replace`, or `kedge setup k3s --replace-member` if kedge has set up k3s." \
+	" For kubeadm, that is `kedge setup kubeadm --replace-member`."
 #define DEGRADED "The pair is degraded, and new writes are on one disk only: "
 #define IF_IT_LASTS "No action is needed. If this lasts, read the logs of both members."
 #define THEN_ACKNOWLEDGE " Then run `kedge pair acknowledge`."

@@ -8,6 +8,7 @@
 #include "shim/base/user_path.h"
 #include "shim/pair/replication/snapshot_install.h"
 #include "shim/repair/install.h"
+#include "shim/snapshot/save.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/seen.h"
 #include "shim/store/files/set_aside.h"
@@ -55,18 +56,24 @@ static void remove_directory(const char *path)
 /* The revision starts above all that clients have seen, also after an earlier restore. */
 static enum err build(const struct in_place_restore *restore, const char *work, char *problem)
 {
+	const struct seen seen = seen_read(restore->data_dir);
 	struct restore_how how = restore->how;
 	enum err e;
 
-	how.above_revision = seen_read(restore->data_dir).revision;
+	how.above_revision = seen.revision;
 	remove_directory(work);
 	e = store_snapshot_restore(restore->snapshot, work, &how, problem);
 	if (e || !origin_is_foreign(restore->data_dir, work))
 		return e;
-	return problem_say(problem, ERR_MALFORMED,
-			   "%.200s is a snapshot of another site or hub than the one in %.200s, so "
-			   "nothing was changed. To read it, restore it into a new directory",
-			   restore->snapshot, restore->data_dir);
+	/* A snapshot from before the first connection has only the cluster ID in common. */
+	if (seen.cluster_id && seen.cluster_id == save_cluster_id(restore->snapshot))
+		return ERR_OK;
+	return problem_say(
+		problem, ERR_MALFORMED,
+		"%.150s seems to be a snapshot of another server, whose objects would "
+		"replicate to this one's peers. Nothing was changed. To read it, restore it "
+		"into a new directory. To use it at a site anyway, first run `kedge leave`",
+		restore->snapshot);
 }
 
 /* --- the old database ------------------------------------------------------------------------- */

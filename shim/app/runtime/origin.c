@@ -21,8 +21,8 @@
 #define ID_BYTES (1 + SITE_BYTES)
 #define PEER "peer/"
 #define COPY(name) \
-	"Stop the server, copy the directory `" name "` from the old data directory or from a " \
-	"backup into the new one, and start the server. "
+	"If this server replaces the old one, stop it, copy the directory `" name "` from the " \
+	"old data directory or from a backup into the new one, and start it. "
 
 const struct missing_identity_text missing_identity_texts[] = {
 	[MISSING_HUB] = {"The database is that of a hub, but the data directory lacks the hub's "
@@ -193,7 +193,7 @@ bool origin_is_foreign(const char *data_dir, const char *other_dir)
 	read_file(data_dir, &own);
 	read_watermarks(data_dir, &own);
 	read_file(other_dir, &other);
-	is_foreign = own.ids.size && other.ids.size;
+	is_foreign = own.ids.size;
 	for (size_t at = 0; is_foreign && at < other.ids.size; at += ID_BYTES)
 		is_foreign = !memmem(buffer_bytes(&own.ids).data, own.ids.size,
 				     buffer_bytes(&other.ids).data + at, ID_BYTES);

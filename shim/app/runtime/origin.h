@@ -25,8 +25,8 @@ extern const struct missing_identity_text missing_identity_texts[]; /* by enum m
 enum missing_identity origin_find_missing(const char *data_dir, struct store *store);
 /* Whether the directory has a list of sites with at least one entry. */
 bool origin_has_sites(const char *data_dir);
-/* Whether the data directory belongs to a site or hub, and the database in `other_dir` to a
- * different one. */
+/* Whether the data directory belongs to a site or hub, and the database in `other_dir` has no
+ * record of it. */
 bool origin_is_foreign(const char *data_dir, const char *other_dir);
 
 #endif

@@ -183,12 +183,11 @@ static bool write_ca(struct setup *setup, const struct machine_plan *plan)
 static void say_how_to_start(struct setup *setup, const struct machine_plan *plan)
 {
 	if (plan->setup_token)
-		setup_say(
-			setup, SETUP_NEXT_STEPS,
-			"When Kubernetes runs on the other machine, run the `kubeadm join` command "
-			"for a control plane that it has printed, and add "
-			"`--apiserver-advertise-address %s`.",
-			plan->ip.own_address);
+		setup_say(setup, SETUP_NEXT_STEPS,
+			  "When Kubernetes runs on the other machine, run `kubeadm join "
+			  "--control-plane` here, with `--apiserver-advertise-address %s`. "
+			  "See " SETUP_MANUAL "how-to/set-up-kubeadm.md.",
+			  plan->ip.own_address);
 	else if (plan->replaces_site || user_path_exists(PKI "/ca.crt"))
 		setup_say(setup, SETUP_NEXT_STEPS,
 			  "Give the existing cluster the section `etcd` of " CONFIG_FILE
