@@ -6,7 +6,6 @@
 #include "shim/app/setup/distribution.h"
 
 #include "shim/app/setup/programs.h"
-#include "shim/app/setup/result_check.h"
 #include "shim/base/small_file.h"
 #include "shim/base/user_path.h"
 #include "shim/pair/membership/unused_store.h"
