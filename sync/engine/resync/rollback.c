@@ -2,6 +2,7 @@
 #include "sync/engine/resync/rollback.h"
 
 #include "sync/engine/apply/decide.h"
+#include "sync/engine/window/parts.h"
 #include "sync/ledger/held_record.h"
 
 #define ANSWER_PATIENCE_MS 10000 /* for a peer that may wait for this site's answer, too */
@@ -75,7 +76,8 @@ enum err rollback_rewrites(struct engine *engine, struct bytes key, bool from_hu
 		return ERR_OK;
 	arena_init(&arena, KEY_ARENA_BYTES);
 	e = held_record_read(&engine->reader, key, &arena, &held);
-	*ret_rewrites = !e && held.cause == HELD_UNFIT;
+	/* A newer receipt would claim the deliveries that this rollback undoes. */
+	*ret_rewrites = !e && (held.cause == HELD_UNFIT || parts_is_receipt(key));
 	arena_fini(&arena);
 	return e;
 }

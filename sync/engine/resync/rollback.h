@@ -9,7 +9,8 @@
  * the peer has of them from a comparison that has not ended is in no vector yet.  What others write
  * after that moment, or wrote without that peer having heard of it, is merged as ever.  So is a key
  * that waited for a person when the backup was taken: what its clients saw is not all that the
- * backup has of it, and the rest is not theirs to take away.
+ * backup has of it, and the rest is not theirs to take away.  A receipt of fleet delivery is
+ * rolled back even then.
  *
  * These writes are part of the reveal (reveal.h), so no peer receives one without the vector.
  * Releases up to 0.5.0 wrote them page by page.  If such a release has left a rollback unfinished,

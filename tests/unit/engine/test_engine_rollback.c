@@ -18,6 +18,11 @@
 #define WIDGET(name, text)                                                                         \
 	"{\"apiVersion\":\"example.com/v1\",\"kind\":\"Widget\",\"metadata\":{\"name\":\"" name    \
 	"\",\"namespace\":\"default\",\"uid\":\"" name "\"},\"spec\":{\"text\":\"" text "\"}}\n"
+#define RECEIPT_KEY "/registry/replicasets/kedge-system/shop"
+#define RECEIPT(revision) \
+	"{\"apiVersion\":\"apps/v1\",\"kind\":\"ReplicaSet\",\"metadata\":{\"annotations\":{" \
+	"\"revision\":\"" revision "\"},\"name\":\"shop\",\"namespace\":\"kedge-system\"," \
+	"\"uid\":\"shop\"}}\n"
 
 static void save(const struct rig_site *site, char path[512])
 {
@@ -182,9 +187,11 @@ static void test_what_waited_for_a_person_is_not_undone(void **state)
 	rig_start(site);
 	rig_connect(&rig, 0, 1);
 	rig_put(site, KEY("changed"), WIDGET("changed", "old"));
+	rig_put(&rig.sites[0], RECEIPT_KEY, RECEIPT("1"));
 	rig_settle(&rig);
 	rig_disconnect(&rig, 0, 1);
 	rig_put(&rig.sites[0], KEY("waiting"), WIDGET("waiting", "old"));
+	rig_put(&rig.sites[0], RECEIPT_KEY, RECEIPT("2"));
 	rig_connect(&rig, 0, 1);
 	rig_settle(&rig);
 	expect(site, KEY("waiting"), NULL);
@@ -199,6 +206,8 @@ static void test_what_waited_for_a_person_is_not_undone(void **state)
 	expect(&rig.sites[0], KEY("changed"), WIDGET("changed", "old"));
 	expect(&rig.sites[0], KEY("waiting"), WIDGET("waiting", "new"));
 	expect(site, KEY("waiting"), NULL);
+	/* The newer receipt would claim deliveries that the rollback has undone. */
+	expect(&rig.sites[0], RECEIPT_KEY, RECEIPT("1"));
 	rig_free(&rig);
 }
 
