@@ -15,6 +15,7 @@
 #include "shim/app/machine/upgrade_source.h"
 #include "shim/app/runtime/crash_loop.h"
 #include "shim/app/runtime/recorded_findings.h"
+#include "shim/app/setup/distribution.h"
 #include "shim/app/setup/installed_files.h"
 #include "shim/app/setup/k3s_config.h"
 #include "shim/app/setup/k3s_token.h"
@@ -148,7 +149,6 @@ WRAP_STEP(k3s_config_plan, const struct setup *setup, struct machine_plan *plan)
 WRAP_STEP(pair_steps_load, const struct setup *setup, struct machine_plan *plan)
 WRAP_STEP(pair_steps_plan, struct setup *setup, struct machine_plan *plan)
 WRAP_STEP(pair_changes_plan, struct setup *setup, struct machine_plan *plan)
-WRAP_STEP(k3s_token_choose, const struct setup *setup, struct machine_plan *plan)
 
 /* --- set-up ----------------------------------------------------------------------------------- */
 
@@ -170,7 +170,7 @@ static void check_plan(struct setup *setup, const struct machine_plan *plan)
 	    inet_pton(AF_INET, options->virtual_ip, &(struct in_addr){0}) < 1)
 		return;
 	files.count = 0;
-	site_options_describe(setup, options, &files);
+	site_options_describe(setup, options, "6443", &files);
 	drop_in = managed_files_text(&files, SETUP_DROP_IN);
 	fuzz_must(!drop_in.size || config_read_yaml(&setup->config, drop_in, &findings));
 	findings_fini(&findings);
@@ -181,10 +181,19 @@ static void make_plan(const struct invocation *call)
 {
 	static struct machine_plan plan;
 	struct setup setup = {.call = call, .has_systemd = true};
+	struct findings findings = {0};
 
 	has_reason = false;
 	plan.is_member = true;
-	fuzz_must(config_init(&setup.config));
+	plan.distribution = &distribution_k3s;
+	fuzz_must(
+		config_init(&setup.config) &&
+		config_read_yaml(
+			&setup.config,
+			BYTES_LITERAL(
+				"cert-dir: /tls\nadvertise-client-urls: https://127.0.0.1:2379\n"),
+			&findings));
+	findings_fini(&findings);
 	if (machine_plan_make(&setup, &plan))
 		check_plan(&setup, &plan);
 	else

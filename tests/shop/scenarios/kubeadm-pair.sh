@@ -30,6 +30,7 @@ twin_has() { shows "$1" on hub kedge get configmaps --sites berlin --namespace d
 lose() { # NAME
 	local survivor count
 	survivor=$(other "$1")
+	flush "$1" # containerd does not flush an image that it has just pulled.
 	verify "$1 loses its power" cut_power "$1" || return
 	count=$(written)
 	await "the API takes writes without $1" wrote_more_than "$count" || return
@@ -62,7 +63,6 @@ done <"$work/steps"
 for name in first second; do
 	await "the node $name is ready" node_ready "$name" || return
 	verify "$name runs no etcd" fails on "$name" pgrep -x etcd
-	flush "$name"
 done
 verify "the application is deployed" deploy_shop first || return
 await "it runs" kube first rollout status deployment/web --timeout=10s || return

@@ -59,7 +59,7 @@ static bool plan(const char *flag, const char *value, const char *namespaces)
 				      .flag_count = namespaces ? 2 : 1};
 	ok = site_options_load(&run, NULL, false, &options);
 	if (ok)
-		site_options_describe(&run, &options, &planned);
+		site_options_describe(&run, &options, "6443", &planned);
 	json_decref(options.json);
 	return ok;
 }

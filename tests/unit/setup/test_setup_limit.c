@@ -59,7 +59,7 @@ static enum outcome outcome_of(unsigned facts)
 					.format = OUTPUT_JSON};
 	struct machine_plan plan = {.options.hub_manages = "shop",
 				    .replaces_site = facts & REPLACES,
-				    .k3s.data_dir = "/nonexistent"};
+				    .control_plane.manifest_dir = "/nonexistent"};
 	struct setup setup = {.call = &call, .site = {facts & HAS_JOINED ? 'a' : 0}};
 	bool ok;
 
