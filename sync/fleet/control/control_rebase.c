@@ -116,18 +116,20 @@ static bool read_twins(struct fleet_controller *controller, const struct site_sl
 	return rebase->twins != NULL;
 }
 
-static const struct fleet_revision *find_former(struct fleet_controller *controller,
-						const struct site_slot *slot,
-						const struct kept_releases *kept, int64_t shared)
+/* Sets `former` and `has_shared_content`. */
+static void find_former(struct fleet_controller *controller, const struct site_slot *slot,
+			const struct kept_releases *kept, struct rebase *rebase)
 {
-	const struct fleet_revision *former =
+	const struct fleet_revision *own =
 		control_revision(controller, slot->placement, slot->receipt.revision);
+	const struct fleet_revision *shared = NULL;
 
-	for (size_t i = 0; !former && i < kept->count; i++)
-		if (kept->list[i].sequence == shared)
-			former = control_revision(controller, slot->placement,
+	for (size_t i = 0; !shared && i < kept->count; i++)
+		if (kept->list[i].sequence == rebase->shared)
+			shared = control_revision(controller, slot->placement,
 						  kept->list[i].revision);
-	return former ? former : &revision_empty;
+	rebase->has_shared_content = shared && rebase_has_content(rebase, shared);
+	rebase->former = own ? own : shared ? shared : &revision_empty;
 }
 
 /* The trail shows only that a hook has started.  If the release no longer has the site's unfinished
@@ -163,7 +165,7 @@ bool control_find_rebase(struct fleet_controller *controller, const struct site_
 	bool is_ahead = lineage_is_ahead(&slot->placement->rollout.lineage, &slot->receipt);
 	bool is_found = false;
 
-	rebase->former = find_former(controller, slot, &kept, rebase->shared);
+	find_former(controller, slot, &kept, rebase);
 	/* An earlier release with the same content is no sign that anybody has seen the loss. */
 	for (size_t i = 0; is_ahead && !is_found && i < kept.count; i++)
 		is_found = kept.list[i].sequence > reach &&

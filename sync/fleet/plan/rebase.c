@@ -142,7 +142,8 @@ static bool is_past(const struct rebase *rebase, const struct rebase_run *run)
 		return true;
 	if (rebase_has_content(rebase, rebase->onto))
 		return run->revision->content != rebase->onto->content;
-	return has_later_pods(rebase, run);
+	/* The decided release may return to Pods that the site has had since before the run. */
+	return !rebase->has_shared_content && has_later_pods(rebase, run);
 }
 
 /* Helm may release a post-install hook only after the rebase. */

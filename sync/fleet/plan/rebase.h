@@ -23,7 +23,8 @@ struct rebase {
 	struct workspace *work;
 	const struct receipt *receipt;
 	struct trail trail;
-	int64_t shared; /* the last release that the site shares with the hub */
+	int64_t shared;		 /* the last release that the site shares with the hub */
+	bool has_shared_content; /* The site's objects are still those of that release. */
 	bool skips_hooks;
 
 	const struct fleet_revision *onto;

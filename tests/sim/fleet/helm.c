@@ -156,6 +156,9 @@ void helm_note_restore(void)
 
 	world.is_loss_unnoticed = true;
 	charts[version].waits = false;
+	/* If the sites run a broken version, a repeated upgrade that waits would only time out. */
+	for (int i = version; is_broken(&charts[newest]) && i < newest; i++)
+		charts[i].waits = false;
 	if (phase != UPGRADE && phase != CLEANUP)
 		return;
 	charts[version].is_created_twice[phase == UPGRADE ? MIGRATION : NOTIFICATION] = true;

@@ -62,6 +62,22 @@ static void a_site_with_the_final_pods_runs_no_earlier_hook(void **state)
 	assert_ready(AT_BERLIN, "1", "");
 }
 
+static void pods_from_before_the_backup_skip_no_hook(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	put_workload(1);
+	back_up();
+	finish_hook(put_hook("migrate", 2, "pre-upgrade", "upgrade"));
+	restore();
+	put_workload(2);
+	finish_hook(put_hook("migrate", 3, "pre-upgrade", "upgrade"));
+	put_app(3);
+	put_workload(1);
+	recover(RECOVER_DECIDES);
+	assert_ready(AT_BERLIN, "3", "migrate3(1) ");
+}
+
 static void a_failed_hook_runs_again_after_a_decision(void **state)
 {
 	(void)state;
@@ -192,6 +208,7 @@ int main(void)
 		cmocka_unit_test(a_generated_hook_object_needs_a_decision),
 		cmocka_unit_test(replayed_hooks_bring_no_earlier_version),
 		cmocka_unit_test(a_site_with_the_final_pods_runs_no_earlier_hook),
+		cmocka_unit_test(pods_from_before_the_backup_skip_no_hook),
 		cmocka_unit_test(a_failed_hook_runs_again_after_a_decision),
 		cmocka_unit_test(an_install_of_a_later_version_runs_no_install_hook),
 		cmocka_unit_test(a_decision_does_not_cover_the_objects_of_later_releases),
