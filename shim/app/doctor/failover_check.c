@@ -2,12 +2,10 @@
 #include "shim/app/doctor/failover_check.h"
 
 #include "shim/app/doctor/address_probe.h"
-#include "shim/app/doctor/doctor.h"
 #include "shim/app/doctor/k3s_node.h"
+#include "shim/app/doctor/node_check.h"
 #include "shim/app/doctor/verdict.h"
-#include "shim/app/doctor/workloads.h"
 #include "shim/app/machine/bounded.h"
-#include "shim/app/runtime/recorded_findings.h"
 #include "sync/object/object_json.h"
 
 #include <string.h>
@@ -16,10 +14,6 @@
 #define ELECTION_S 3 /* keepalived needs about 2 s to choose a holder */
 #define HOLDER_TIMEOUT_S 6
 #define NOBODY 65534
-#define WORKLOADS_TIMEOUT_S 10
-#define WORKLOADS_AGE_MAX_S 300
-
-/* --- the virtual IP --------------------------------------------------------------------------- */
 
 /* Both `kedge setup k3s` and the manual name the instance "api". */
 static void find_virtual_ip(char ret_address[HOST_VALUE_BYTES],
@@ -154,119 +148,6 @@ static void check_other_api(const struct machine_survey *survey, const struct ku
 	}
 }
 
-/* --- the Node and its workloads --------------------------------------------------------------- */
-
-struct workload_query {
-	const struct machine_survey *survey;
-	const struct kube_api *api;
-	struct workload_facts facts;
-};
-
-/* With resourceVersion=0, the API server answers from its cache. */
-static json_t *query_in_child(void *context)
-{
-	struct workload_query *query = context;
-	const struct machine_survey *survey = query->survey;
-	json_t *pods, *volumes, *result = NULL;
-	struct findings findings = {0};
-	struct rules *rules = NULL;
-
-	pods = kube_api_get(query->api,
-			    "/api/v1/pods?resourceVersion=0&fieldSelector=status.phase=Running");
-	volumes = kube_api_get(query->api, "/api/v1/persistentvolumes?resourceVersion=0");
-	if (!survey->config_errors && service_user_become(&survey->user))
-		rules = doctor_twin_rules(survey->config);
-	if (pods && volumes) {
-		query->facts.pods = json_object_get(pods, "items");
-		query->facts.volumes = json_object_get(volumes, "items");
-		query->facts.rules = rules;
-		workloads_judge(&query->facts, &findings);
-		result = verdicts_encode(&findings);
-	}
-	findings_fini(&findings);
-	rules_free(rules);
-	json_decref(pods);
-	json_decref(volumes);
-	return result;
-}
-
-static json_t *query_workloads(void *query)
-{
-	return bounded_json(WORKLOADS_TIMEOUT_S, query_in_child, query);
-}
-
-/* Returns the hub's list of the namespaces that replicate, "" for all, or NULL if it is unknown. */
-static const char *replicated_namespaces(const json_t *status)
-{
-	const json_t *hub = json_array_get(json_object_get(status, "peers"), 0);
-
-	return object_json_is(hub, "engine", "ready") && json_object_get(hub, "last-even")
-		       ? object_json_text(hub, "namespaces")
-		       : NULL;
-}
-
-static void check_workloads(const struct machine_survey *survey, const struct kube_api *api,
-			    const json_t *nodes)
-{
-	const char *namespaces = replicated_namespaces(survey->status);
-	struct workload_query query = {
-		survey,
-		api,
-		{.namespaces = namespaces, .nodes = nodes, .is_for_hub = survey->memory}};
-	char inputs[COVER_BYTES_MAX + 128];
-	const struct survey_step step = {"workloads", inputs, WORKLOADS_AGE_MAX_S, query_workloads,
-					 &query};
-	size_t image_count = 0;
-	json_t *found;
-
-	for (size_t i = 0; i < json_array_size(nodes); i++)
-		image_count +=
-			json_array_size(object_json_at(json_array_get(nodes, i), "status.images"));
-	snprintf(inputs, sizeof(inputs), "%zu %s %s", image_count, namespaces ? namespaces : "?",
-		 object_json_text(json_object_get(survey->units, "kedge.service"), "InvocationID"));
-	found = survey_cached(survey->memory, &step, recorded_findings_now_s());
-	verdicts_decode(found, survey->findings);
-	if (!found)
-		findings_say(survey->findings, FINDING_UNKNOWN, "workloads", NULL,
-			     "the API server did not list the Pods and volumes");
-	json_decref(found);
-}
-
-/* The name of a Node need not be the host name, so its address also identifies it. */
-static const json_t *find_own_node(const json_t *nodes, const char *virtual_ip)
-{
-	const json_t *found = NULL;
-	char name[HOST_VALUE_BYTES];
-
-	k3s_node_name(name);
-	for (size_t i = 0; i < json_array_size(nodes); i++) {
-		const json_t *node = json_array_get(nodes, i);
-		const char *address = node_internal_address(node);
-
-		if (object_json_is(node, "metadata.name", name))
-			return node;
-		if (address[0] && strcmp(address, virtual_ip) != 0 && !is_foreign_address(address))
-			found = node;
-	}
-	return found;
-}
-
-static void check_node(const struct machine_survey *survey, const struct kube_api *api,
-		       const json_t *nodes, const char *virtual_ip)
-{
-	const json_t *node = find_own_node(nodes, virtual_ip);
-
-	/* Other control planes can run without a kubelet. */
-	if (!node && (!survey->is_set_up || k3s_mentions("disable-agent")))
-		return;
-	node_judge(node, virtual_ip, is_foreign_address(node_tunnel_address(node)),
-		   survey->findings);
-	/* The leader reports for both machines, because only it knows what replicates. */
-	if (json_array_size(nodes) > 1 &&
-	    !(survey->memory && object_json_is(survey->status, "pair-status.state", "follower")))
-		check_workloads(survey, api, nodes);
-}
-
 void failover_check(const struct machine_survey *survey, const struct kube_api *api, bool is_ready,
 		    const json_t *nodes)
 {
@@ -283,7 +164,7 @@ void failover_check(const struct machine_survey *survey, const struct kube_api *
 		check_other_api(survey, api, json_object_get(nodes, "items"));
 	}
 	if (nodes)
-		check_node(survey, api, json_object_get(nodes, "items"), address);
+		node_check(survey, api, json_object_get(nodes, "items"), address);
 	else
 		findings_say(survey->findings, FINDING_UNKNOWN, "node", NULL,
 			     "the API server did not list the Nodes");
