@@ -106,8 +106,8 @@ def damaged(site, damage):
     if damage != "missing":
         database.write_bytes(b"x" * int(damage))
     wal = (member.directory / "kedge.db-wal").read_bytes()
-    kept = pathlib.Path(restore(member, snapshot)["kept"])
-    require("the WAL is kept", (kept / "kedge.db-wal").read_bytes() == wal)
+    kept = restore(member, snapshot).get("kept")
+    require("the WAL is kept", kept and (pathlib.Path(kept) / "kedge.db-wal").read_bytes() == wal)
     member.start()
     require("the server has the snapshot's keys", PREFIX + "old" in member.keys())
     becomes_healthy(member)

@@ -195,9 +195,11 @@ static void test_what_waited_for_a_person_is_not_undone(void **state)
 	rig_connect(&rig, 0, 1);
 	rig_settle(&rig);
 	expect(site, KEY("waiting"), NULL);
+	expect(site, RECEIPT_KEY, RECEIPT("1"));
 	save(site, path);
 	rig_put(site, KEY("changed"), WIDGET("changed", "new"));
 	rig_put(&rig.sites[0], KEY("waiting"), WIDGET("waiting", "new"));
+	rig_put(&rig.sites[0], RECEIPT_KEY, RECEIPT("3"));
 	rig_settle(&rig);
 	rig_disconnect(&rig, 0, 1);
 	restore(site, path, true);
