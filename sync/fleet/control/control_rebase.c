@@ -116,7 +116,7 @@ static bool read_twins(struct fleet_controller *controller, const struct site_sl
 	return rebase->twins != NULL;
 }
 
-/* Sets `former` and `has_shared_content`. */
+/* Sets `former` and `has_earlier_content`. */
 static void find_former(struct fleet_controller *controller, const struct site_slot *slot,
 			const struct kept_releases *kept, struct rebase *rebase)
 {
@@ -128,7 +128,7 @@ static void find_former(struct fleet_controller *controller, const struct site_s
 		if (kept->list[i].sequence == rebase->shared)
 			shared = control_revision(controller, slot->placement,
 						  kept->list[i].revision);
-	rebase->has_shared_content = shared && rebase_has_content(rebase, shared);
+	rebase->has_earlier_content = shared && rebase_has_content(rebase, shared);
 	rebase->former = own ? own : shared ? shared : &revision_empty;
 }
 

@@ -5,6 +5,7 @@
 #include "sync/fleet/control/control_rebase.h"
 
 #define SIGNS_NEEDED 2 /* sequences or trails; one damaged number must not stop the others */
+#define IS_AHEAD "The site has a release that the hub does not know, and keeps it. "
 #define WAY_ON \
 	"The hub may have been restored from a backup. Repeat the changes that it has lost, and " \
 	"then run: kedge fleet recover"
@@ -38,9 +39,7 @@ static void examine_release(struct fleet_controller *controller, struct site_slo
 		recovery->has_moved_on = content && content->sequence > rollout->sequence;
 		recovery->has_proven = lineage_reach_of(&slot->receipt) < rollout->sequence &&
 				       control_has_proven(controller, slot, &rebase);
-		control_block(
-			slot,
-			"The site has a release that the hub does not know, and keeps it. " WAY_ON);
+		control_block(slot, IS_AHEAD WAY_ON);
 	}
 	workspace_fini(&work);
 }
@@ -48,6 +47,11 @@ static void examine_release(struct fleet_controller *controller, struct site_slo
 void control_examine_recovery(struct fleet_controller *controller, struct site_slot *slot,
 			      struct bytes stored_receipt)
 {
+	/* A site that is no longer selected would otherwise get the rest of a lost delivery. */
+	if (slot->stage == PLACEMENT_NO_STAGE && slot->receipt.applying[0] &&
+	    slot->receipt.request != REQUEST_REMOVE &&
+	    lineage_is_ahead(&slot->placement->rollout.lineage, &slot->receipt))
+		control_block(slot, IS_AHEAD WAY_ON);
 	if (slot->stage == PLACEMENT_NO_STAGE)
 		return;
 	examine_release(controller, slot, stored_receipt);

@@ -143,7 +143,7 @@ static bool is_past(const struct rebase *rebase, const struct rebase_run *run)
 	if (rebase_has_content(rebase, rebase->onto))
 		return run->revision->content != rebase->onto->content;
 	/* The decided release may return to Pods that the site has had since before the run. */
-	return !rebase->has_shared_content && has_later_pods(rebase, run);
+	return !rebase->has_earlier_content && has_later_pods(rebase, run);
 }
 
 /* Helm may release a post-install hook only after the rebase. */
@@ -171,6 +171,7 @@ void rebase_match_runs(struct rebase *rebase)
 	for (size_t i = 0; i < rebase->run_count; i++) {
 		struct rebase_run *run = &rebase->runs[i];
 
+		rebase->has_earlier_content |= rebase_has_content(rebase, run->revision);
 		run->is_due = !take_step(rebase, run, is_taken) && !is_past(rebase, run);
 		if (!run->is_due)
 			reached = run->sequence;

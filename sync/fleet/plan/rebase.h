@@ -23,8 +23,9 @@ struct rebase {
 	struct workspace *work;
 	const struct receipt *receipt;
 	struct trail trail;
-	int64_t shared;		 /* the last release that the site shares with the hub */
-	bool has_shared_content; /* The site's objects are still those of that release. */
+	int64_t shared; /* the last release that the site shares with the hub */
+	/* The site's objects are those of that release, or of a run that has been matched so far. */
+	bool has_earlier_content;
 	bool skips_hooks;
 
 	const struct fleet_revision *onto;
