@@ -15,21 +15,39 @@ const char *image_pod_path(struct bytes key)
 	return key_starts_with(key, "pods/") ? "spec" : "spec.template.spec";
 }
 
-/* The init containers come first.  NULL follows the last container. */
-static const json_t *container_at(const json_t *pod, size_t index)
+/* Ephemeral containers are left out, because a Pod that is created again has none. */
+bool image_next(const json_t *pod, size_t *position, struct pod_image *ret_image)
 {
-	const json_t *first = json_object_get(pod, "initContainers");
-	size_t count = json_array_size(first);
+	static const struct {
+		const char *list, *name, *policy;
+	} places[] = {{"initContainers", "image", "imagePullPolicy"},
+		      {"containers", "image", "imagePullPolicy"},
+		      {"volumes", "image.reference", "image.pullPolicy"}};
+	size_t first = 0;
 
-	return index < count ? json_array_get(first, index)
-			     : json_array_get(json_object_get(pod, "containers"), index - count);
+	for (size_t i = 0; i < sizeof(places) / sizeof(*places); i++) {
+		const json_t *list = json_object_get(pod, places[i].list);
+
+		while (*position < first + json_array_size(list)) {
+			const json_t *entry = json_array_get(list, (*position)++ - first);
+
+			*ret_image = (struct pod_image){object_json_text(entry, places[i].name),
+							object_json_text(entry, places[i].policy)};
+			if (ret_image->name[0])
+				return true;
+		}
+		first += json_array_size(list);
+	}
+	return false;
 }
 
 const char *image_pulled_always(const json_t *pod)
 {
-	for (size_t i = 0; container_at(pod, i); i++)
-		if (object_json_is(container_at(pod, i), "imagePullPolicy", "Always"))
-			return object_json_text(container_at(pod, i), "image");
+	struct pod_image image;
+
+	for (size_t at = 0; image_next(pod, &at, &image);)
+		if (!strcmp(image.policy, "Always"))
+			return image.name;
 	return NULL;
 }
 
@@ -49,24 +67,25 @@ static json_t *node_selection_of(struct workspace *work, const json_t *pod)
 	return nodes;
 }
 
-static void add_image(struct workspace *work, json_t *images, const json_t *container)
+static void add_image(struct workspace *work, json_t *images, struct pod_image image)
 {
-	const char *image = object_json_text(container, "image");
 	/* Such an image is imported by hand, and a registry may have another one of that name. */
-	bool is_local = object_json_is(container, "imagePullPolicy", "Never");
+	bool is_local = !strcmp(image.policy, "Never");
 
-	if ((!is_local || !json_object_get(images, image)) &&
-	    json_object_set_new(images, image, json_string(is_local ? "Never" : "IfNotPresent")))
+	if ((!is_local || !json_object_get(images, image.name)) &&
+	    json_object_set_new(images, image.name,
+				json_string(is_local ? "Never" : "IfNotPresent")))
 		work->failed = true;
 }
 
 void image_groups_add(struct workspace *work, json_t *groups, struct bytes namespace,
 		      const json_t *pod, json_t *secrets)
 {
+	struct pod_image image;
 	const char *key;
 	json_t *group;
 
-	if (!container_at(pod, 0))
+	if (!image_next(pod, &(size_t){0}, &image))
 		return;
 	group = json_pack("{ss% sO* so s{}}", "namespace", namespace.data, namespace.size,
 			  "secrets", json_array_size(secrets) ? secrets : NULL, "nodes",
@@ -75,9 +94,8 @@ void image_groups_add(struct workspace *work, json_t *groups, struct bytes names
 	if (!json_object_get(groups, key))
 		json_object_set(groups, key, group);
 	json_decref(group);
-	for (size_t i = 0; container_at(pod, i); i++)
-		add_image(work, json_object_get(json_object_get(groups, key), "images"),
-			  container_at(pod, i));
+	for (size_t at = 0; image_next(pod, &at, &image);)
+		add_image(work, json_object_get(json_object_get(groups, key), "images"), image);
 }
 
 static int add_distinct(json_t *list, json_t *element)

@@ -14,6 +14,14 @@
 
 /* The path of the Pod's spec in a built-in workload, or NULL for other objects. */
 const char *image_pod_path(struct bytes key);
+
+struct pod_image {
+	const char *name, *policy; /* borrowed from the Pod */
+};
+
+/* Steps through the images that a Pod's spec needs for its containers and its volumes.  *position
+ * starts at 0.  Returns false after the last one. */
+bool image_next(const json_t *pod, size_t *position, struct pod_image *ret_image);
 /* The first image of a Pod's spec that has the pull policy Always, or NULL. */
 const char *image_pulled_always(const json_t *pod);
 

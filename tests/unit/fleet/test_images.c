@@ -407,7 +407,9 @@ static void holders_follow_templates_accounts_and_limits(void **state)
 			  "'spec':{'jobTemplate':{'spec':{'template':{'spec':{'serviceAccountName':"
 			  "'own',"
 			  "'containers':[{'image':'night','imagePullPolicy':'Never'}]}}}}}"));
-	release("app:1", ",'initContainers':[{'image':'prepare'}]");
+	release("app:1", ",'initContainers':[{'image':'prepare'}],"
+			 "'volumes':[{'emptyDir':{}},{'image':{'reference':'model'}}]");
+	assert_true(holders("'image':'model'") && !holders("'image':''"));
 	assert_true(holders("'night','imagePullPolicy':'Never'") && holders("prepare"));
 	assert_true(holders("'postStart':{'exec':{'command':['/kedge-images/busybox','sync'"));
 	hub_put(BERLIN "serviceaccounts/shop/own",
