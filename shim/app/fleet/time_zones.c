@@ -27,13 +27,15 @@ struct cached_zone {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct cached_zone *cache[CACHED_ZONES_MAX]; /* guarded by `lock` */
 
-/* A name has no dots, so it cannot lead out of the directory. */
+/* A name has no dots, so it cannot lead out of the directory.  EST and MST exist, but would
+ * surprise their users, because they have no daylight saving time. */
 static bool is_zone_name(const char *name)
 {
 	for (const char *at = name; *at; at++)
 		if (!isalnum((unsigned char)*at) && !strchr("/_+-", *at))
 			return false;
-	return isupper((unsigned char)*name) && strchr(name, '/') &&
+	return isupper((unsigned char)*name) && strcmp(name, "EST") != 0 &&
+	       strcmp(name, "MST") != 0 && strcmp(name, "Factory") != 0 &&
 	       strlen(name) < TIME_ZONE_NAME_BYTES;
 }
 

@@ -208,7 +208,7 @@ static const char *unknown_zone_problem(const char *zone)
 {
 	if (!strchr(zone, '/'))
 		return "the time zone must be UTC or a name such as Europe/Berlin, not an "
-		       "abbreviation or an offset";
+		       "abbreviation or an offset. Check its spelling and capitals";
 	return "the time zone is not known; check its spelling and capitals, and that the hub has "
 	       "the package tzdata";
 }

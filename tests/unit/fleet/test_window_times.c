@@ -64,6 +64,7 @@ static void days_and_hours_are_those_of_the_zone(void **state)
 	(void)state;
 	expect_next("02:00-04:00" BERLIN, "Jan 1 03:00", "Jan 2 01:00", "Jan 2 03:00");
 	expect_next("02:00-04:00" BERLIN, "Jul 1 02:00", "Jul 2 00:00", "Jul 2 02:00");
+	expect_next("02:00-04:00 Singapore", "Jan 1 00:00", "Jan 1 18:00", "Jan 1 20:00");
 	expect_next("Wed 02:00-04:00 Asia/Kathmandu", "Jan 1 00:00", "Jan 2 20:15", "Jan 2 22:15");
 	expect_next("Wed 22:00-23:00 America/Denver", "Jan 1 00:00", "Jan 4 05:00", "Jan 4 06:00");
 }
