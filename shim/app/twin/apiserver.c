@@ -82,7 +82,8 @@ static void add_security(struct apiserver_words *words, const struct apiserver *
 	add(words, "--tls-cert-file=%s/" CERT_DIR_CERT, dir);
 	add(words, "--tls-private-key-file=%s/" CERT_DIR_KEY, dir);
 	add(words, "--client-ca-file=%s/" CERT_DIR_CA, dir);
-	add(words, "--anonymous-auth=false");
+	if (!apiserver_file_sets_anonymous(server->call))
+		add(words, "--anonymous-auth=false");
 	add(words, "--authorization-mode=RBAC");
 	add(words, "--service-account-issuer=https://kubernetes.default.svc");
 	add(words, "--service-account-key-file=%s/" APISERVER_SIGNER ".crt", dir);

@@ -3,18 +3,23 @@
 
 #include "shim/app/cli/verb.h"
 #include "shim/base/exit.h"
+#include "shim/base/limits.h"
 #include "shim/base/plain.h"
+#include "shim/base/small_file.h"
+#include "shim/base/yaml_text.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
-bool apiserver_has_arg(const struct invocation *call, const char *flag)
+/* Returns what follows the name in the last argument that sets the flag, or NULL. */
+static const char *find_arg(const struct invocation *call, const char *flag)
 {
 	const char *extra[APISERVER_ARGS_MAX];
-	size_t count = invocation_list(call, "--kube-apiserver-arg", extra, APISERVER_ARGS_MAX);
 
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = invocation_list(call, "--kube-apiserver-arg", extra, APISERVER_ARGS_MAX);
+	     i--;) {
 		const char *name = extra[i] + strspn(extra[i], "-");
 		size_t at = 0;
 
@@ -22,9 +27,51 @@ bool apiserver_has_arg(const struct invocation *call, const char *flag)
 		while (flag[at] && flag[at] == (name[at] == '_' ? '-' : name[at]))
 			at++;
 		if (!flag[at] && (!name[at] || name[at] == '=' || flag[at - 1] == '-'))
-			return true;
+			return name + at;
+	}
+	return NULL;
+}
+
+bool apiserver_has_arg(const struct invocation *call, const char *flag)
+{
+	return find_arg(call, flag);
+}
+
+/* Kubernetes ignores the key if its value is null. */
+static bool has_anonymous_block(yaml_document_t *document)
+{
+	const yaml_node_t *root = yaml_document_get_root_node(document);
+
+	if (!root || root->type != YAML_MAPPING_NODE)
+		return false;
+	for (const yaml_node_pair_t *pair = root->data.mapping.pairs.start;
+	     pair < root->data.mapping.pairs.top; pair++) {
+		const yaml_node_t *key = yaml_document_get_node(document, pair->key);
+
+		if (key->type == YAML_SCALAR_NODE &&
+		    !strcmp((const char *)key->data.scalar.value, "anonymous"))
+			return yaml_document_get_node(document, pair->value)->type ==
+			       YAML_MAPPING_NODE;
 	}
 	return false;
+}
+
+bool apiserver_file_sets_anonymous(const struct invocation *call)
+{
+	const char *value = find_arg(call, "authentication-config");
+	struct buffer text = BUFFER_INIT(MIB);
+	struct yaml_problem problem;
+	yaml_document_t document;
+	bool sets = false;
+	size_t next_line;
+
+	if (value && *value && !small_file_take(open(value + 1, O_RDONLY | O_CLOEXEC), &text) &&
+	    !yaml_text_load(buffer_bytes(&text), &document, &next_line, &problem)) {
+		sets = has_anonymous_block(&document);
+		yaml_document_delete(&document);
+	}
+	buffer_fini(&text);
+	return sets;
 }
 
 bool apiserver_uses_sign_on(const struct invocation *call)

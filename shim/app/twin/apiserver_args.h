@@ -15,6 +15,9 @@ bool apiserver_has_arg(const struct invocation *call, const char *flag);
  * user's own configuration of the API server. */
 bool apiserver_uses_sign_on(const struct invocation *call);
 bool apiserver_uses_audit(const struct invocation *call);
+/* Whether the user's authentication-config decides about anonymous requests.  The API server then
+ * refuses the flag --anonymous-auth. */
+bool apiserver_file_sets_anonymous(const struct invocation *call);
 /* Returns an exit status; errors go to stderr. */
 int apiserver_check_args(const struct invocation *call);
 

@@ -190,7 +190,8 @@ test_own() {
 	check "the user's audit log is written" eventually grep -q '#ann' own.log
 	check "instead of kedge's" test ! -e "$log"
 	fleet_serve_stop
-	jq -Rs --arg url $issuer '{apiVersion: "apiserver.config.k8s.io/v1", kind: "AuthenticationConfiguration", jwt: [{
+	jq -Rs --arg url $issuer '{apiVersion: "apiserver.config.k8s.io/v1", kind: "AuthenticationConfiguration",
+		anonymous: {enabled: false}, jwt: [{
 		issuer: {url: $url, audiences: ["kedge"], certificateAuthority: .},
 		claimMappings: {username: {claim: "sub", prefix: "own:"}}}]}' provider.crt >authentication.json
 	fleet_serve_start "${sign_on[@]}" $arg authentication-config=authentication.json

@@ -63,6 +63,14 @@ check "further flags are passed on" passes --v=2 berlin --kube-apiserver-arg --v
 check "also without dashes" has_flag --audit-log-path=-
 check "an audit flag replaces kedge's policy" omits audit-policy-file cat "$work/flags"
 check "with a warning if nothing is audited" ends_with 0 'nothing is audited' twin berlin --kube-apiserver-arg audit_log_maxage=1 -- true
+printf '\xef\xbb\xbfkind: AuthenticationConfiguration\r\n"anonymous":\r\n  enabled: false\r\n' >"$work/authentication"
+with_file=(berlin --kube-apiserver-arg "authentication-config=$work/authentication")
+check "a file may decide about anonymous requests" twin "${with_file[@]}" -- true
+check "the flag is then left out" omits anonymous-auth cat "$work/flags"
+for text in '# anonymous: {}' 'anonymous:' 'jwt: [{anonymous: {}}]'; do
+	echo "$text" >"$work/authentication"
+	check "it stays for the file '$text'" passes --anonymous-auth=false "${with_file[@]}"
+done
 sign_on=(--oidc-issuer-url https://127.0.0.1:1 --oidc-client-id kedge)
 check "single sign-on has a prefix" passes --oidc-groups-prefix=oidc: berlin "${sign_on[@]}" --oidc-username-claim sub
 check "and takes another claim" has_flag --oidc-username-claim=sub
