@@ -43,6 +43,8 @@ class Handler(http.server.SimpleHTTPRequestHandler):
     def do_GET(self):
         if self.headers["Authorization"] != "Basic " + base64.b64encode(b"shop:p@ss/").decode():
             return self.send_error(401)
+        if "/./" in self.path:  # An object store takes a path literally.
+            return self.send_error(404)
         del self.headers["If-Modified-Since"]
         super().do_GET()
 os.chdir("/srv")

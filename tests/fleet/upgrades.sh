@@ -90,6 +90,18 @@ test_window() {
 	check "the freeze ends" has_field configmap/site .data.window ''
 }
 
+# A pair with a dead machine never becomes ready.
+test_dead_machine() {
+	fleet_label_site paris ring=main
+	at_site paris create namespace "$app" >/dev/null
+	at_site paris create -f definition.json >/dev/null
+	report third 'type: Ready, status: "True", reason: Upgraded'
+	check "the other site gets the Upgrade" eventually at_site paris -n "$app" get upgrade machines
+	fleet patch placement "$app" --type merge -p 'spec: {progressDeadline: 10s}' >/dev/null
+	check "it misses the deadline" placement_site_reaches "$app" paris Failed
+	check "the rollout still completes" placement_reaches "$app" Complete
+}
+
 test_removal() {
 	check "the manifest can be deleted" fleet delete -f upgrade.yaml --wait=false --ignore-not-found
 	check "the Placement is gone" eventually shows Deleted
@@ -98,6 +110,15 @@ test_removal() {
 	"$kedge" fleet remove "$app" --site berlin >/dev/null
 	check "a removal deletes the Upgrade" has_field upgrades '.items[*]' ''
 	check "it keeps the definition and the namespace" site get crd/upgrades.kedge.dev "namespace/$app"
+}
+
+# Runs the script of the Plan's first step with a curl that saves the URL, and prints the release in that URL.
+# shellcheck disable=SC2016 # for the inner shell
+prepare_plan() {
+	local script
+	script=$(site get plan k3s-server -o 'jsonpath={.spec.prepare.args[0]}') && mkdir -p agent/images &&
+		SYSTEM_UPGRADE_PLAN_LATEST_VERSION=v1.35.6-k3s1 sh -ec 'curl() { echo "$6" >"$5"; }; sync() { :; }
+			'"${script//\/var\/lib\/rancher\/k3s/$PWD}" && cut -d / -f 8 agent/images/k3s-airgap-images-*.tar.zst
 }
 
 test_plan() {
@@ -115,6 +136,7 @@ YAML
 	block_with 'kind: Plan' >k3s.yaml
 	check "the recipe for k3s runs" env KUBECONFIG="$fleet_kubeconfig" sh -ec "$(block_with 'apply -f k3s.yaml')"
 	check "the Plan arrives" has_field plan/k3s-server .spec.postCompleteDelay 5m
+	check "its first step replaces the air-gap archive" prints v1.35.6+k3s1 prepare_plan
 	check "it is not ready without a status" eventually shows 'k3s-server has not become ready' --site berlin
 	site patch plan k3s-server --subresource status --type merge >/dev/null -p "status: {
   latestVersion: $(site get plan k3s-server -o 'jsonpath={.spec.version}' | tr + -),
@@ -131,6 +153,8 @@ test_consent
 test_failure
 test_crossing
 test_window
+fleet_sites_start paris
+test_dead_machine
 test_removal
 test_plan
 finish

@@ -196,7 +196,7 @@ void upgrade_consent_describe(struct setup *setup, const struct upgrade_consent 
 	if (!consent->url[0])
 		return;
 	if (file)
-		managed_file_print(file, "Types: deb\nURIs: %s\nSuites: ./\nSigned-By: %s\n",
+		managed_file_print(file, "Types: deb\nURIs: %s\nSuites: /\nSigned-By: %s\n",
 				   consent->url, UPGRADE_KEY_FILE);
 	setup_say(setup, SETUP_CHOICES,
 		  "The hub can upgrade kedge to a version from %s. Packages run as root, so keep "

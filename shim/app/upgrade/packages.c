@@ -20,10 +20,13 @@
 #define APT(...) WORDS("env", "-C", INCOMING_DIR, "APT_CONFIG=" APT_CONFIG, __VA_ARGS__)
 
 #define UPDATE_TIMEOUT_S 600
-#define DOWNLOAD_TIMEOUT_S 3600 /* the next attempt resumes the file */
+#define DOWNLOAD_TIMEOUT_S 3600
+#define DOWNLOAD_STOP "59m" /* only a download that ends by SIGTERM can be resumed */
+#define APT_HELPER "/usr/lib/apt/apt-helper"
 #define DPKG_TIMEOUT_S 120 /* without the start of the server */
 #define OLD_START_S 900 /* as in kedge.service, because there is no other version to try */
 #define SPARE_BYTES ((int64_t)128 * MIB)
+#define MISMATCH "A package does not match the signed index."
 #define SHA256_DIGITS 64
 #define ARGUMENT_BYTES (PACKAGE_VERSION_BYTES + 16)
 
@@ -54,6 +57,7 @@ struct listed_package {
 	char pattern[ARGUMENT_BYTES];  /* matches its files */
 	char sha256[SHA256_DIGITS + 1];
 	char incoming[PATH_MAX];
+	uint32_t file_bytes;
 	int64_t bytes; /* packed and unpacked */
 };
 
@@ -207,21 +211,20 @@ static const char *field(const char *record, const char *label)
 static bool look_up(struct listed_package *package, char why[UPGRADE_TEXT_BYTES])
 {
 	struct upgrade_child child = {0};
-	char architecture[32];
 
 	snprintf(package->argument, ARGUMENT_BYTES, "kedge=%s", package->version);
 	snprintf(package->pattern, ARGUMENT_BYTES, "kedge_%s_*.deb", package->version);
 	if (!upgrade_spawn(&child, APT("apt-cache", "show", package->argument)) ||
-	    sscanf(field(child.output, "\nSHA256:"), " %64[0-9a-f]", package->sha256) != 1 ||
-	    sscanf(field(child.output, "\nArchitecture:"), " %31[0-9a-z]", architecture) != 1) {
+	    sscanf(field(child.output, "\nSHA256:"), " %64[0-9a-f]", package->sha256) != 1) {
 		snprintf(why, UPGRADE_TEXT_BYTES,
 			 "The repository lacks kedge %s. A revert needs the installed version too.",
 			 package->version);
 		return false;
 	}
-	snprintf(package->incoming, PATH_MAX, INCOMING_DIR "/kedge_%s_%s.deb", package->version,
-		 architecture);
-	package->bytes = (uint32_t)strtoul(field(child.output, "\nSize:"), NULL, 10) +
+	snprintf(package->incoming, PATH_MAX, INCOMING_DIR "/kedge_%s_partial.deb",
+		 package->version);
+	package->file_bytes = (uint32_t)strtoul(field(child.output, "\nSize:"), NULL, 10);
+	package->bytes = package->file_bytes +
 			 INT64_C(1024) * (uint32_t)strtoul(field(child.output, "\nInstalled-Size:"),
 							   NULL, 10);
 	return true;
@@ -273,26 +276,45 @@ static bool has_checksum(const char *path, const struct listed_package *package)
 	       !strncmp(child.output, package->sha256, SHA256_DIGITS);
 }
 
+/* Unlike `apt-get download`, the helper continues a partial file.  It takes only one checksum, and
+ * gets the size, so that a server cannot fill the disk. */
+static bool download(const struct listed_package *package, struct upgrade_child *child)
+{
+	char url[PATH_MAX], size[ARGUMENT_BYTES];
+
+	if (!upgrade_spawn(child,
+			   APT("apt-get", "-qq", "--print-uris", "download", package->argument)) ||
+	    sscanf(field(child->output, "'"), "%4095s", url) != 1)
+		return false;
+	url[strlen(url) - 1] = 0; /* the closing quote */
+	snprintf(size, sizeof(size), "Checksum-FileSize:%u", package->file_bytes);
+	return upgrade_spawn(child, APT("timeout", DOWNLOAD_STOP, APT_HELPER, "-qq",
+					"download-file", url, package->incoming, size));
+}
+
 /* The checksum of root's copy counts, because the user _apt can change the downloaded file. */
 static bool fetch(const struct listed_package *package, char why[UPGRADE_TEXT_BYTES])
 {
 	struct upgrade_child child = {.timeout_s = DOWNLOAD_TIMEOUT_S};
 	char path[PATH_MAX];
-	bool ok;
+	bool is_copied;
 
 	if (has_checksum(stored_path(package->version, path), package))
 		return true;
-	if (!upgrade_spawn(&child, APT("apt-get", "-qq", "download", package->argument)))
+	if (!download(package, &child))
 		return upgrade_child_failed(&child,
 					    strstr(child.output, "mismatch") ||
 							    strstr(child.output, "unexpected size")
-						    ? "A package does not match the signed index."
+						    ? MISMATCH
 						    : "A package cannot be downloaded.",
 					    why);
-	ok = upgrade_spawn(&child, WORDS("install", "-m600", package->incoming, path)) &&
-	     has_checksum(path, package);
+	is_copied = upgrade_spawn(&child, WORDS("install", "-m600", package->incoming, path));
 	(void)unlink(package->incoming);
-	return ok || upgrade_child_failed(&child, "A package cannot be stored intact.", why);
+	if (is_copied && has_checksum(path, package))
+		return true;
+	(void)unlink(path);
+	return upgrade_child_failed(&child, is_copied ? MISMATCH : "A package cannot be stored.",
+				    why);
 }
 
 bool packages_check(const char *version, char why[UPGRADE_TEXT_BYTES])

@@ -99,7 +99,7 @@ static void the_repository_must_be_signed_with_the_given_key(void **state)
 	(void)state;
 	upgrade_consent_describe(&run, &consent, &planned);
 	expect_file(UPGRADE_SOURCE_FILE,
-		    "Types: deb\nURIs: file:/packages\nSuites: ./\nSigned-By: " UPGRADE_KEY_FILE
+		    "Types: deb\nURIs: file:/packages\nSuites: /\nSigned-By: " UPGRADE_KEY_FILE
 		    "\n");
 }
 

@@ -35,6 +35,8 @@ bool fake_upgrade_spawn(struct upgrade_child *child, const char *const *words)
 		output = "Acquire::AllowInsecureRepositories \"1\";\n" PROXY;
 	else if (has_word(words, "show"))
 		output = "Package: kedge\nArchitecture: amd64\nSHA256: " SIGNED_SUM "\n";
+	else if (has_word(words, "--print-uris"))
+		output = "'http://packages.invalid/kedge.deb' kedge.deb 1 SHA256:0\n";
 	else if (has_word(words, "install"))
 		stored_sum = downloaded_sum;
 	else if (has_word(words, "sha256sum"))
