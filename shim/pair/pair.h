@@ -140,7 +140,8 @@ struct pair_status {
 	struct peer_state other; /* number 0: the peer is disconnected */
 	struct transport_state transport;
 	struct replication_status stream;
-	int64_t witness_ms; /* monotonic time of the witness's latest answer; 0: never */
+	int64_t witness_ms;    /* monotonic time of the witness's latest answer; 0: never */
+	int64_t unanswered_ms; /* monotonic; since then the witness has not answered, or 0 */
 	char witness_problem[PAIR_PROBLEM_BYTES];
 	bool awaits_registration; /* the cause of witness_problem, if there is one */
 	char event[200];	  /* describes the latest change of role */

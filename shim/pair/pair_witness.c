@@ -90,6 +90,7 @@ static void publish_contact(struct pair_witness *witness, const struct witness_r
 			    const char *problem)
 {
 	bool awaits_registration = reply && reply->kind == REPLY_UNKNOWN && !reply->text[0];
+	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS;
 
 	if (awaits_registration)
 		problem = "the pair is not registered at the witness yet";
@@ -97,7 +98,9 @@ static void publish_contact(struct pair_witness *witness, const struct witness_r
 		problem = reply->text;
 	pthread_mutex_lock(&witness->core->lock);
 	if (reply)
-		witness->core->status.witness_ms = clock_now_ns(&clock_system) / NS_PER_MS;
+		witness->core->status.witness_ms = now_ms;
+	if (reply || !witness->core->status.unanswered_ms)
+		witness->core->status.unanswered_ms = reply ? 0 : now_ms;
 	witness->core->status.awaits_registration = awaits_registration;
 	snprintf(witness->core->status.witness_problem,
 		 sizeof(witness->core->status.witness_problem), "%s", problem);
@@ -340,7 +343,7 @@ enum err pair_witness_restart(struct pair_witness *witness)
 	witness->wants_vote = witness->wants_registration = false;
 	witness->polls_to_skip = witness->failures = witness->early_polls = 0;
 	pthread_mutex_lock(&witness->core->lock);
-	witness->core->status.witness_ms = 0;
+	witness->core->status.witness_ms = witness->core->status.unanswered_ms = 0;
 	witness->core->status.witness_problem[0] = 0;
 	pthread_mutex_unlock(&witness->core->lock);
 	return start(witness, 0);

@@ -11,7 +11,7 @@ import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import eventually, require  # noqa: E402
-from machines import run_all, start_hub  # noqa: E402
+from machines import run_all, start_hub, status  # noqa: E402
 
 
 def in_background(function, *arguments):
@@ -67,5 +67,20 @@ def failover(site, when):
     site.reports_nothing()
 
 
+def hub_restart(site):
+    hub = start_hub(site)
+    a, b = site.create(hub=hub)
+    eventually("the hub becomes the witness", lambda: a.command("pair", "set", "--witness", "hub").returncode == 0)
+    site.in_sync()
+    hub.stop()
+
+    def severities(member):
+        return [entry["severity"] for entry in status(member)["problems"] if entry["alert"] == "KedgePairWitnessSilent"]
+
+    for member in a, b:
+        eventually("the member misses its witness", lambda member=member: severities(member))
+        require("that is no warning yet", severities(member) == ["info"])
+
+
 if __name__ == "__main__":
-    sys.exit(run_all(globals(), sys.argv[2:] or ["failover:running", "failover:at-start"]))
+    sys.exit(run_all(globals(), sys.argv[2:] or ["failover:running", "failover:at-start", "hub_restart"]))

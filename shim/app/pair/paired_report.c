@@ -6,6 +6,7 @@
 #include "shim/app/pair/paired.h"
 #include "shim/app/pair/paired_conditions.h"
 #include "shim/base/clock.h"
+#include "shim/base/thresholds.h"
 #include "shim/output/problems.h"
 #include "shim/pair/transport/addresses.h"
 #include "shim/store/files/set_aside.h"
@@ -130,6 +131,16 @@ static void put_kept_file(void *context, const struct kept_file *file)
 	out_end(report->out);
 }
 
+/* A restart of a hub interrupts all its pairs, and a follower notices the end only at its next
+ * poll. */
+static bool hub_is_briefly_away(const struct pair_status *status)
+{
+	int64_t now_ms = clock_now_ns(&clock_system) / NS_PER_MS;
+
+	return !strcmp(status->witness, PAIR_HUB) && status->unanswered_ms &&
+	       now_ms - status->unanswered_ms < THRESHOLD_HUB_WITNESS_S * MS_PER_SECOND;
+}
+
 static void add_condition(void *context, const struct pair_condition *condition)
 {
 	const struct condition_kind *kind = &condition_kinds[condition->id];
@@ -138,6 +149,10 @@ static void add_condition(void *context, const struct pair_condition *condition)
 
 	problem.condition = kind->name;
 	problem.cause = condition->cause;
+	problem.is_cause = condition->id == CONDITION_ADDRESS_MISSING;
+	if (condition->id == CONDITION_WITNESS_UNAVAILABLE &&
+	    hub_is_briefly_away(&report->view.status))
+		problem.severity = SEVERITY_INFO;
 	problems_add(report->problems, &problem);
 	if (!report->first[0])
 		snprintf(report->first, sizeof(report->first), "%s %s", problem.cause,
