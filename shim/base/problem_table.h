@@ -152,6 +152,8 @@ enum severity {
 	  "Read the log of Kubernetes, for example with `journalctl -u k3s`.") \
 	X(KUBERNETES_USES_OTHER_STORE, "KedgeKubernetesUsesOtherStore", CRITICAL, SEE_DOCTOR) \
 	X(KUBERNETES_CANNOT_RESTART, "KedgeKubernetesCannotRestart", CRITICAL, SEE_DOCTOR) \
+	X(PODS_CANNOT_RUN, "KedgePodsCannotRun", CRITICAL, SEE_DOCTOR) \
+	X(POD_NETWORK_BROKEN, "KedgePodNetworkBroken", CRITICAL, SEE_DOCTOR) \
 	X(FAILOVER_BROKEN, "KedgeFailoverBroken", WARNING, SEE_DOCTOR) \
 	X(VIRTUAL_IP_BROKEN, "KedgeVirtualIpBroken", CRITICAL, SEE_DOCTOR) \
 	X(WORKLOAD_CANNOT_FAIL_OVER, "KedgeWorkloadCannotFailOver", INFO, \

@@ -3,6 +3,7 @@
 
 #include "shim/base/plain.h"
 #include "shim/base/problem_list.h"
+#include "shim/output/problems.h"
 
 #include <string.h>
 
@@ -58,12 +59,13 @@ static json_t *clean_finding(const json_t *finding)
 
 	if (!is_word(alert, LETTERS, PROBLEM_NAME_BYTES - 1))
 		alert = problem_kinds[PROBLEM_MACHINE_CHECK].name;
-	return json_pack("{ss ss so ss so so}", "alert", alert, "severity",
+	return json_pack("{ss ss so ss so so so*}", "alert", alert, "severity",
 			 severity_name(severity_of(finding)), "subject",
 			 clean_text(finding, "subject", MACHINE_REPORT_NAME_BYTES_MAX), "source",
 			 is_from_server ? "server" : "machine", "says",
 			 clean_text(finding, "says", MACHINE_REPORT_TEXT_BYTES_MAX), "do",
-			 clean_text(finding, "do", MACHINE_REPORT_TEXT_BYTES_MAX));
+			 clean_text(finding, "do", MACHINE_REPORT_TEXT_BYTES_MAX), "is-cause",
+			 problem_is_cause(finding) ? json_true() : NULL);
 }
 
 /* Sets *room to 0 at the first finding that does not fit. */

@@ -8,7 +8,8 @@
  * A clean report has all of these members.  Its texts have no control characters, "machine-id"
  * consists of ASCII letters, digits and dashes, and "alert" of ASCII letters.  "severity" is
  * critical, warning, unknown or info, and the findings are in that order.  "source" is machine or
- * server.  "omitted" is the number of findings that did not fit, if there are any.
+ * server.  A finding may also have "is-cause" (problems.h).  "omitted" is the number of findings
+ * that did not fit, if there are any.
  *
  * The optional objects "waiting" and "promotion" belong to the promotion from the hub.  Only their
  * size is checked, so their texts must be escaped where they are printed.

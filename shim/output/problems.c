@@ -26,6 +26,7 @@ struct problem problem_of(enum problem_id id, const char *remedy)
 
 	return (struct problem){.name = kind->name,
 				.severity = kind->severity,
+				.is_cause = id == PROBLEM_CLOCK_WRONG,
 				.remedy = remedy ? remedy : kind->remedy};
 }
 
@@ -135,6 +136,8 @@ static void put_problem(const struct problem *problem, struct out *out)
 		out_bytes(out, "subject", bytes_of_string(problem->subject));
 	if (problem->is_from_machine)
 		out_format(out, "source", "machine");
+	if (problem->is_cause)
+		out_truth(out, "is-cause", true);
 	out_end(out);
 }
 
@@ -158,6 +161,11 @@ static const char *text_or(const json_t *object, const char *name, const char *m
 	return text && text[0] ? text : missing;
 }
 
+bool problem_is_cause(const json_t *object)
+{
+	return json_is_true(json_object_get(object, "is-cause"));
+}
+
 struct problem problem_from_json(const json_t *object)
 {
 	struct problem problem = {
@@ -169,6 +177,7 @@ struct problem problem_from_json(const json_t *object)
 		.machine = text_or(object, "machine", NULL),
 		.subject = text_or(object, "subject", NULL),
 		.is_from_machine = !strcmp(text_or(object, "source", ""), "machine"),
+		.is_cause = problem_is_cause(object),
 	};
 
 	/* Without a valid name, the problem would be missing from metrics and Site objects. */

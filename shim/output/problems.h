@@ -28,6 +28,9 @@ struct problem {
 	const char *machine;   /* of that site */
 	const char *subject;   /* of a finding of the doctor */
 	bool is_from_machine;  /* the checks of the machine have found it, not the server */
+	/* A wrong clock or a changed address, from which other problems follow.  Views for people
+	 * show it first.  JSON keeps the order of severity, on which programs rely. */
+	bool is_cause;
 };
 
 enum problems_detail { PROBLEMS_WITH_TEXTS, PROBLEMS_NAMES_ONLY };
@@ -67,5 +70,7 @@ void problems_put(const struct problems *problems, const char *name, struct out 
 /* Reads one such object, or a finding of a machine report.  The result borrows its texts, and has
  * no condition. */
 struct problem problem_from_json(const json_t *object);
+/* Reads only `is_cause` of such an object. */
+bool problem_is_cause(const json_t *object);
 
 #endif

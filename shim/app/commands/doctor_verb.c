@@ -55,8 +55,7 @@ static void look(struct doctor *doctor)
 	doctor_sqlite(doctor);
 }
 
-/* Errors come last, so that they stay visible on a terminal. */
-static void print_text(const struct findings *findings)
+static void print_level(const struct findings *findings, enum finding_level level, bool is_cause)
 {
 	static const char *const marks[] = {[FINDING_OK] = "ok     ",
 					    [FINDING_NOTE] = "note   ",
@@ -64,21 +63,33 @@ static void print_text(const struct findings *findings)
 					    [FINDING_WARNING] = "WARNING",
 					    [FINDING_WRONG] = "ERROR  "};
 
-	for (int level = FINDING_OK; level <= FINDING_WRONG; level++)
-		for (size_t i = 0; i < findings->count; i++) {
-			struct finding finding = findings->list[i];
-			const char *mend = finding.mend;
-			char line[8192];
+	for (size_t i = 0; i < findings->count; i++) {
+		struct finding finding = findings->list[i];
+		const char *mend = finding.mend;
+		char line[8192];
 
-			if ((int)finding.level != level)
-				continue;
-			finding.mend = NULL;
-			finding_line(&finding, line, sizeof(line));
-			plain_line(stdout, "%s  %s", marks[level], line);
-			if (mend)
-				plain_line(stdout, "%s  %s",
-					   level == FINDING_OK ? "       " : "    fix", mend);
+		if (finding.level != level || finding.is_cause != is_cause)
+			continue;
+		finding.mend = NULL;
+		finding_line(&finding, line, sizeof(line));
+		plain_line(stdout, "%s  %s", marks[level], line);
+		if (mend)
+			plain_line(stdout, "%s  %s", level == FINDING_OK ? "       " : "    fix",
+				   mend);
+	}
+}
+
+/* Errors come last, so that they stay visible on a terminal.  A cause precedes what follows from
+ * it. */
+static void print_text(const struct findings *findings)
+{
+	for (enum finding_level level = FINDING_OK; level <= FINDING_WRONG; level++) {
+		if (level == FINDING_WARNING) {
+			print_level(findings, FINDING_WRONG, true);
+			print_level(findings, FINDING_WARNING, true);
 		}
+		print_level(findings, level, false);
+	}
 }
 
 static int report(const struct invocation *call, const struct findings *findings)

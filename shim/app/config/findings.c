@@ -54,6 +54,7 @@ void findings_add(struct findings *findings, const struct finding *finding)
 		.alert = copy_of(finding->alert),
 		.grace_s = finding->grace_s,
 		.is_urgent = finding->is_urgent,
+		.is_cause = finding->is_cause,
 	};
 }
 

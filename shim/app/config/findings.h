@@ -32,6 +32,7 @@ struct finding {
 	const char *alert; /* the name in the table of problems, or NULL */
 	int grace_s;	   /* how long it must last before `kedge doctor --record` reports it */
 	bool is_urgent;	   /* critical in that report, whatever the level */
+	bool is_cause;	   /* see `struct problem` */
 };
 
 struct findings {

@@ -51,26 +51,27 @@ static bool await_answer(int fd, const struct ifaddrs *entries, in_addr_t addres
 }
 
 static enum evidence probe(const struct ifaddrs *entries, const struct sockaddr_ll *link,
-			   in_addr_t address, uint8_t ret_holder[ETH_ALEN])
+			   const uint8_t *destination, in_addr_t address,
+			   uint8_t ret_holder[ETH_ALEN])
 {
 	struct ether_arp request = {.ea_hdr = {htons(ARPHRD_ETHER), htons(ETH_P_IP), ETH_ALEN,
 					       sizeof(address), htons(ARPOP_REQUEST)}};
-	struct sockaddr_ll all = {.sll_family = AF_PACKET,
-				  .sll_protocol = htons(ETH_P_ARP),
-				  .sll_ifindex = link->sll_ifindex,
-				  .sll_halen = ETH_ALEN};
+	struct sockaddr_ll to = {.sll_family = AF_PACKET,
+				 .sll_protocol = htons(ETH_P_ARP),
+				 .sll_ifindex = link->sll_ifindex,
+				 .sll_halen = ETH_ALEN};
 	int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	const struct sockaddr *target = (const void *)&all;
+	const struct sockaddr *target = (const void *)&to;
 	enum evidence found;
 
 	if (fd < 0)
 		return EVIDENCE_UNKNOWN;
-	memset(all.sll_addr, 0xff, ETH_ALEN);
+	memcpy(to.sll_addr, destination, ETH_ALEN);
 	memcpy(request.arp_sha, link->sll_addr, ETH_ALEN);
 	memcpy(request.arp_tpa, &address, sizeof(address));
-	found = bind(fd, target, sizeof(all)) ? EVIDENCE_UNKNOWN : EVIDENCE_NO;
+	found = bind(fd, target, sizeof(to)) ? EVIDENCE_UNKNOWN : EVIDENCE_NO;
 	for (int i = 0; i < PROBE_COUNT && found == EVIDENCE_NO; i++)
-		if (sendto(fd, &request, sizeof(request), 0, target, sizeof(all)) < 0)
+		if (sendto(fd, &request, sizeof(request), 0, target, sizeof(to)) < 0)
 			found = EVIDENCE_UNKNOWN;
 		else if (await_answer(fd, entries, address, ret_holder))
 			found = EVIDENCE_YES;
@@ -88,6 +89,7 @@ static bool is_on_interface(const struct ifaddrs *entry, const char *interface)
 
 void address_probe(struct virtual_ip_facts *facts)
 {
+	static const uint8_t everybody[ETH_ALEN] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 	in_addr_t wanted = inet_addr(facts->address);
 	const struct sockaddr_ll *link = NULL;
 	struct ifaddrs *entries;
@@ -111,6 +113,23 @@ void address_probe(struct virtual_ip_facts *facts)
 			link = address_of(entry, AF_PACKET);
 	}
 	if (link && link->sll_hatype == ARPHRD_ETHER)
-		facts->is_held_elsewhere = probe(entries, link, wanted, facts->holder);
+		facts->is_held_elsewhere = probe(entries, link, everybody, wanted, facts->holder);
 	freeifaddrs(entries);
+}
+
+enum evidence address_probe_device(const char *interface, const uint8_t hardware[ETH_ALEN],
+				   in_addr_t address)
+{
+	enum evidence answers = EVIDENCE_UNKNOWN;
+	uint8_t holder[ETH_ALEN];
+	struct ifaddrs *entries;
+
+	if (getifaddrs(&entries))
+		return answers;
+	for (const struct ifaddrs *entry = entries; entry; entry = entry->ifa_next)
+		if (address_of(entry, AF_PACKET) && is_on_interface(entry, interface))
+			answers = probe(entries, address_of(entry, AF_PACKET), hardware, address,
+					holder);
+	freeifaddrs(entries);
+	return answers;
 }

@@ -8,7 +8,13 @@
 
 #include "shim/app/doctor/shop_judge.h"
 
+#include <net/ethernet.h>
+#include <netinet/in.h>
+
 /* Reads `address` and `interface`, and sets `has_*`, `is_held_*` and `holder`. */
 void address_probe(struct virtual_ip_facts *facts);
+/* Whether the device with this MAC address answers for the IP address. */
+enum evidence address_probe_device(const char *interface, const uint8_t hardware[ETH_ALEN],
+				   in_addr_t address);
 
 #endif

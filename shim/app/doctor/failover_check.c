@@ -132,8 +132,7 @@ static void check_other_api(const struct machine_survey *survey, const struct ku
 
 		if (!json_object_get(object_json_at(node, "metadata.labels"),
 				     "node-role.kubernetes.io/control-plane") ||
-		    !object_json_is(object_json_condition(node, "Ready"), "status", "True") ||
-		    !is_foreign_address(address))
+		    !node_is_ready(node) || !is_foreign_address(address))
 			continue;
 		ask_holder(survey, api, address, why);
 		if (why[0])
@@ -157,7 +156,7 @@ void failover_check(const struct machine_survey *survey, const struct kube_api *
 		find_virtual_ip(address, interface);
 	if (address[0])
 		check_virtual_ip(survey, api, address, interface);
-	if (!is_ready || (!address[0] && !json_object_get(survey->status, "pair-status")))
+	if (!is_ready)
 		return;
 	if (address[0]) {
 		check_tracking_script(survey->findings);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* failover_check.h - collects the facts about the virtual IP, the Node and the workloads of a pair.
+/* failover_check.h - checks the virtual IP of a pair, and then runs node_check.h.
  *
  * Threads: see survey.h. */
 #ifndef SHIM_APP_DOCTOR_FAILOVER_CHECK_H

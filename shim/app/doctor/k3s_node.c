@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/doctor/k3s_node.h"
 
+#include "shim/app/doctor/verdict.h"
 #include "shim/app/machine/k3s.h"
 #include "shim/app/machine/k3s_address.h"
 #include "shim/app/machine/k3s_guard.h"
@@ -80,9 +81,9 @@ static void check_interface(struct findings *findings)
 
 	if (k3s_uses_flannel() && k3s_setting("k3s", "flannel-iface", interface) &&
 	    !if_nametoindex(interface))
-		findings_say(findings, FINDING_WRONG, SUBJECT, remedy_for("flannel-iface"),
-			     "the flannel-iface of k3s is %s, which this machine does not have",
-			     interface);
+		findings_report(findings, ROOT_CAUSE(SUBJECT, remedy_for("flannel-iface")),
+				"the flannel-iface of k3s is %s, which this machine does not have",
+				interface);
 	/* Release 0.5.0 wrote that file without the command. */
 	if ((next.lacks_node_ip || next.lacks_interface) &&
 	    host_file_read(K3S_UNIT_DROP_IN, unit) && !strstr(unit, K3S_NETWORK_COMMAND))
@@ -98,9 +99,10 @@ static void check_settings(struct findings *findings)
 	if (k3s_setting("k3s", "node-ip", address)) {
 		address[strcspn(address, ",")] = 0;
 		if (is_foreign_address(address))
-			findings_say(findings, FINDING_WRONG, SUBJECT, remedy_for("node-ip"),
-				     "the node-ip of k3s is %s, which this machine does not have",
-				     address);
+			findings_report(
+				findings, ROOT_CAUSE(SUBJECT, remedy_for("node-ip")),
+				"the node-ip of k3s is %s, which this machine does not have",
+				address);
 	}
 	if (setting && k3s_mentions("cloud-provider="))
 		findings_say(findings, FINDING_WARNING, SUBJECT,
@@ -113,6 +115,11 @@ static void check_settings(struct findings *findings)
 static void report_old_address(struct findings *findings, const char *name,
 			       const struct cluster_facts *facts)
 {
+	const char *remedy = k3s_needs_cloud_provider() ? ADD_SETTING
+				     ". When the Node has its new address, delete that file and "
+				     "restart k3s again"
+							: ADD_SETTING;
+
 	if (k3s_mentions("cloud-provider=") || k3s_mentions("disable-cloud-controller") ||
 	    k3s_mentions("disable-network-policy"))
 		findings_say(findings, facts->has_api_server ? FINDING_WARNING : FINDING_OK,
@@ -120,14 +127,11 @@ static void report_old_address(struct findings *findings, const char *name,
 			     "the Node %s has the old address %s until the next start of k3s", name,
 			     facts->node_address);
 	else
-		findings_say(findings, FINDING_WRONG, SUBJECT,
-			     k3s_needs_cloud_provider() ? ADD_SETTING
-				     ". When the Node has its new address, delete "
-				     "that file and restart k3s again"
-							: ADD_SETTING,
-			     "the Node %s has the address %s, which this machine does not have, so "
-			     "k3s is likely to exit at every start",
-			     name, facts->node_address);
+		findings_report(
+			findings, ROOT_CAUSE(SUBJECT, remedy),
+			"the Node %s has the address %s, which this machine does not have, so "
+			"k3s is likely to exit at every start",
+			name, facts->node_address);
 }
 
 /* A server verifies its own password locally, so it runs despite the old Secret. */

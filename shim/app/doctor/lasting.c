@@ -3,6 +3,7 @@
 
 #include "shim/app/doctor/public_text.h"
 #include "shim/app/doctor/verdict.h"
+#include "shim/output/problems.h"
 #include "sync/object/object_json.h"
 
 #include <ctype.h>
@@ -50,11 +51,12 @@ static void add(const struct lasting *lasting, const struct finding *finding,
 {
 	if (has_lasted(lasting, finding))
 		json_array_append_new(lasting->reported,
-				      json_pack("{ss ss ss ss so so}", "alert", finding->alert,
+				      json_pack("{ss ss ss ss so so so*}", "alert", finding->alert,
 						"severity", severity_name(severity), "subject",
 						finding->subject, "source", source, "says",
 						sentence(finding->text), "do",
-						sentence(finding->mend)));
+						sentence(finding->mend), "is-cause",
+						finding->is_cause ? json_true() : NULL));
 }
 
 static enum severity severity_of(const struct finding *finding, enum problem_id id)
@@ -117,6 +119,7 @@ void lasting_add_problems(const struct lasting *lasting, const json_t *status, c
 			.subject = "server",
 			.text = public_text(object_json_text(problem, "says"), data_dir, says),
 			.mend = public_text(object_json_text(problem, "do"), data_dir, remedy),
+			.is_cause = problem_is_cause(problem),
 		};
 		enum problem_id id = problem_named(finding.alert);
 

@@ -3,6 +3,7 @@
 #include "shim/app/doctor/doctor.h"
 #include "shim/app/doctor/pair.h"
 #include "shim/app/doctor/problem_findings.h"
+#include "shim/app/doctor/verdict.h"
 #include "shim/app/machine/bounded.h"
 #include "shim/base/plural.h"
 #include "shim/base/small_file.h"
@@ -34,10 +35,10 @@ void doctor_clock(struct doctor *doctor)
 	if (gmtime_r(&now, &date))
 		strftime(text, sizeof(text), "%Y-%m-%d %H:%M UTC", &date);
 	if (now < ENROL_CLOCK_MIN_S)
-		findings_say(doctor->findings, FINDING_WRONG, "clock", set_it,
-			     "the time is %s, which is in the past: certificates are not valid "
-			     "yet, so TLS connections of clients and sites fail",
-			     text);
+		findings_report(doctor->findings, ROOT_CAUSE("clock", set_it),
+				"the time is %s, which is in the past: certificates are not valid "
+				"yet, so TLS connections of clients and sites fail",
+				text);
 	else if (adjtimex(&clock) == TIME_ERROR)
 		findings_say(doctor->findings, FINDING_WARNING, "clock",
 			     "start chrony or systemd-timesyncd",

@@ -3,6 +3,7 @@
 
 #include "shim/app/doctor/doctor.h"
 #include "shim/app/doctor/k3s_node.h"
+#include "shim/app/doctor/pod_network.h"
 #include "shim/app/doctor/shop_judge.h"
 #include "shim/app/doctor/verdict.h"
 #include "shim/app/doctor/workloads.h"
@@ -14,6 +15,7 @@
 
 #define WORKLOADS_TIMEOUT_S 10
 #define WORKLOADS_AGE_MAX_S 300
+#define WORKLOADS_AGE_AFTER_PROBLEM_S 40 /* so that an old finding raises no alarm */
 
 struct workload_query {
 	const struct machine_survey *survey;
@@ -30,8 +32,8 @@ static json_t *query_in_child(void *context)
 	struct findings findings = {0};
 	struct rules *rules = NULL;
 
-	pods = kube_api_get(query->api,
-			    "/api/v1/pods?resourceVersion=0&fieldSelector=status.phase=Running");
+	pods = kube_api_get(query->api, "/api/v1/pods?resourceVersion=0&fieldSelector="
+					"status.phase!=Succeeded,status.phase!=Failed");
 	volumes = kube_api_get(query->api, "/api/v1/persistentvolumes?resourceVersion=0");
 	if (!survey->config_errors && service_user_become(&survey->user))
 		rules = doctor_twin_rules(survey->config);
@@ -73,18 +75,25 @@ static void check_workloads(const struct machine_survey *survey, const struct ku
 		api,
 		{.namespaces = namespaces, .nodes = nodes, .is_for_hub = survey->memory}};
 	char inputs[COVER_BYTES_MAX + 128];
-	const struct survey_step step = {"workloads", inputs, WORKLOADS_AGE_MAX_S, query_workloads,
-					 &query};
+	const bool had_problem = json_is_true(json_object_get(survey->memory, "workloads-problem"));
+	const struct survey_step step = {"workloads", inputs,
+					 had_problem ? WORKLOADS_AGE_AFTER_PROBLEM_S
+						     : WORKLOADS_AGE_MAX_S,
+					 query_workloads, &query};
+	const size_t warnings = survey->findings->warning_count;
 	size_t image_count = 0;
 	json_t *found;
 
 	for (size_t i = 0; i < json_array_size(nodes); i++)
 		image_count +=
 			json_array_size(object_json_at(json_array_get(nodes, i), "status.images"));
-	snprintf(inputs, sizeof(inputs), "%zu %s %s", image_count, namespaces ? namespaces : "?",
+	snprintf(inputs, sizeof(inputs), "%zu %zu %s %s", image_count, nodes_count_for_pods(nodes),
+		 namespaces ? namespaces : "?",
 		 object_json_text(json_object_get(survey->units, "kedge.service"), "InvocationID"));
 	found = survey_cached(survey->memory, &step, recorded_findings_now_s());
 	verdicts_decode(found, survey->findings);
+	json_object_set_new(survey->memory, "workloads-problem",
+			    json_boolean(survey->findings->warning_count > warnings));
 	if (!found)
 		findings_say(survey->findings, FINDING_UNKNOWN, "workloads", NULL,
 			     "the API server did not list the Pods and volumes");
@@ -114,14 +123,21 @@ void node_check(const struct machine_survey *survey, const struct kube_api *api,
 		const json_t *nodes, const char *virtual_ip)
 {
 	const json_t *node = find_own_node(nodes, virtual_ip);
+	const struct node_facts facts = {
+		.node = node,
+		.nodes = nodes,
+		.has_partner = virtual_ip[0] || json_object_get(survey->status, "pair-status") ||
+			       json_array_size(nodes) > 1,
+		.virtual_ip = virtual_ip,
+		.tunnel_is_foreign = is_foreign_address(node_flannel_text(node, "public-ip")),
+	};
 
 	/* Other control planes can run without a kubelet. */
 	if (!node && (!survey->is_set_up || k3s_mentions("disable-agent")))
 		return;
-	node_judge(node, virtual_ip, is_foreign_address(node_tunnel_address(node)),
-		   survey->findings);
+	node_judge(&facts, survey->findings);
+	pod_network_check(node, nodes, survey->findings);
 	/* The leader reports for both machines, because only it knows what replicates. */
-	if (json_array_size(nodes) > 1 &&
-	    !(survey->memory && object_json_is(survey->status, "pair-status.state", "follower")))
+	if (!(survey->memory && object_json_is(survey->status, "pair-status.state", "follower")))
 		check_workloads(survey, api, nodes);
 }

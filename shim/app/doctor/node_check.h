@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* node_check.h - checks the Node of this machine, and the workloads of its cluster.
+/* node_check.h - checks the Node of this machine, its Pod network and the cluster's workloads.
  *
  * Threads: see survey.h. */
 #ifndef SHIM_APP_DOCTOR_NODE_CHECK_H

@@ -31,6 +31,7 @@ void problem_findings_add(struct findings *findings, const struct problem *probl
 								: subject,
 				  .text = text,
 				  .mend = problem->remedy,
+				  .is_cause = problem->is_cause,
 				  .alert = id ? problem_kinds[id].name : NULL};
 
 	snprintf(text, sizeof(text), "%s%s%s%s%s", site ? site : "", site ? ": " : "",

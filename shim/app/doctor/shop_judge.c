@@ -13,6 +13,9 @@
 #define AS_ROOT "run `sudo kedge doctor`"
 #define REVISION_SLACK 20 /* a follower can be one commit behind its leader */
 #define FLANNEL "flannel.alpha.coreos.com/"
+#define TAINT "node.kubernetes.io/"
+#define SEE_NODES "see `kubectl describe nodes`, and the journal of k3s or the kubelet"
+#define UNCORDON "after the maintenance, run `kubectl uncordon NODE`"
 #define RETURN_TO_KEDGE "to return k3s to kedge, follow the runbook KedgeKubernetesUsesOtherStore"
 
 static bool is_set(const char *text)
@@ -230,41 +233,102 @@ void virtual_ip_judge(const struct virtual_ip_facts *facts, struct findings *fin
 
 /* --- the Node --------------------------------------------------------------------------------- */
 
-static const char *annotation(const json_t *node, const char *name)
+const char *node_flannel_text(const json_t *node, const char *name)
 {
-	const char *value = json_string_value(
-		json_object_get(object_json_at(node, "metadata.annotations"), name));
+	const char *value;
+	char key[64];
 
+	snprintf(key, sizeof(key), FLANNEL "%s", name);
+	value = json_string_value(
+		json_object_get(object_json_at(node, "metadata.annotations"), key));
 	return value ? value : "";
 }
 
-const char *node_tunnel_address(const json_t *node)
+bool node_is_ready(const json_t *node)
 {
-	return annotation(node, FLANNEL "public-ip");
+	return object_json_is(object_json_condition(node, "Ready"), "status", "True");
 }
 
-void node_judge(const json_t *node, const char *virtual_ip, bool tunnel_is_foreign,
-		struct findings *findings)
+static bool is_cordoned(const json_t *node)
 {
-	/* Behind NAT, a tunnel ends at an external address on purpose. */
-	bool is_external = annotation(node, FLANNEL "public-ip-overwrite")[0];
+	return json_is_true(object_json_at(node, "spec.unschedulable"));
+}
 
-	if (!object_json_is(object_json_condition(node, "Ready"), "status", "True"))
+struct node_obstacle {
+	const char *taint, *cause, *remedy;
+};
+
+/* A cordon has a taint too, but it is the operator's choice and stops no Pod. */
+static const struct node_obstacle *obstacle_of(const json_t *node)
+{
+	static const struct node_obstacle not_ready = {NULL, "is not ready", SEE_NODES};
+	static const struct node_obstacle tainted[] = {
+		{TAINT "disk-pressure", "has the taint disk-pressure",
+		 "free more than 15% of the disk's space and inodes, but keep the images. The "
+		 "kubelet then needs five minutes"},
+		{TAINT "memory-pressure", "has the taint memory-pressure",
+		 "find out what uses the memory of this machine"},
+		{TAINT "pid-pressure", "has the taint pid-pressure",
+		 "find out what starts so many processes on this machine"},
+		{TAINT "out-of-service", "still has the taint out-of-service",
+		 "run `kubectl taint node NODE " TAINT "out-of-service-`"},
+		{TAINT "network-unavailable", "has the taint network-unavailable", SEE_NODES},
+		{TAINT "not-ready", "has the taint not-ready", SEE_NODES},
+		{TAINT "unreachable", "has the taint unreachable", SEE_NODES},
+		{"node.cloudprovider.kubernetes.io/uninitialized", "has the taint uninitialized",
+		 SEE_NODES},
+	};
+	const json_t *taints = object_json_at(node, "spec.taints");
+
+	for (size_t i = 0; i < sizeof(tainted) / sizeof(*tainted); i++)
+		for (size_t k = 0; node_is_ready(node) && k < json_array_size(taints); k++)
+			if (object_json_is(json_array_get(taints, k), "key", tainted[i].taint))
+				return &tainted[i];
+	return node_is_ready(node) ? NULL : &not_ready;
+}
+
+size_t nodes_count_for_pods(const json_t *nodes)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < json_array_size(nodes); i++)
+		count += !obstacle_of(json_array_get(nodes, i)) &&
+			 !is_cordoned(json_array_get(nodes, i));
+	return count;
+}
+
+/* The warning stays beside the critical finding, whose grace period may begin later. */
+static void judge_pods(const struct node_facts *facts, struct findings *findings)
+{
+	const struct node_obstacle *obstacle = obstacle_of(facts->node);
+
+	if (obstacle && !nodes_count_for_pods(facts->nodes))
 		findings_report(
-			findings,
-			VERDICT(FAILOVER_BROKEN, "node", GRACE_BOOT_S,
-				"see `kubectl describe nodes` and `journalctl -u k3s`"),
-			"Pods could not move to this machine, because its Node is not ready");
-	else if (json_is_true(object_json_at(node, "spec.unschedulable")))
-		findings_report(
-			findings,
-			VERDICT(FAILOVER_BROKEN, "node", GRACE_BOOT_S,
-				"after the maintenance, run `kubectl uncordon NODE`"),
-			"Pods could not move to this machine, because its Node is cordoned");
-	else
+			findings, VERDICT(PODS_CANNOT_RUN, "node", GRACE_BOOT_S, obstacle->remedy),
+			"no Node accepts Pods, and the Node of this machine %s", obstacle->cause);
+	if (facts->has_partner && (obstacle || is_cordoned(facts->node)))
+		findings_report(findings,
+				VERDICT(FAILOVER_BROKEN, "node", GRACE_BOOT_S,
+					obstacle ? obstacle->remedy : UNCORDON),
+				"Pods could not move to this machine, because its Node %s",
+				obstacle ? obstacle->cause : "is cordoned");
+	else if (!obstacle && is_cordoned(facts->node))
+		findings_say(findings, FINDING_NOTE, "node", UNCORDON,
+			     "the Node of this machine is cordoned, so it gets no new Pods");
+	else if (!obstacle)
 		findings_say(findings, FINDING_OK, "node", NULL,
 			     "the Node of this machine is ready for Pods");
-	if (is_set(virtual_ip) && !strcmp(node_tunnel_address(node), virtual_ip))
+}
+
+void node_judge(const struct node_facts *facts, struct findings *findings)
+{
+	const char *virtual_ip = facts->virtual_ip;
+	const json_t *node = facts->node;
+	/* Behind NAT, a tunnel ends at an external address on purpose. */
+	bool is_external = node_flannel_text(node, "public-ip-overwrite")[0];
+
+	judge_pods(facts, findings);
+	if (is_set(virtual_ip) && !strcmp(node_flannel_text(node, "public-ip"), virtual_ip))
 		findings_report(
 			findings,
 			VERDICT(FAILOVER_BROKEN, "pod network", GRACE_CHANGE_S,
@@ -272,7 +336,7 @@ void node_judge(const json_t *node, const char *virtual_ip, bool tunnel_is_forei
 			"the Pod tunnel of this machine ends at the virtual IP %s, so Pod traffic "
 			"between the machines fails when that address moves",
 			virtual_ip);
-	else if (tunnel_is_foreign && !is_external)
+	else if (facts->has_partner && facts->tunnel_is_foreign && !is_external)
 		findings_report(findings,
 				VERDICT(FAILOVER_BROKEN, "pod network", GRACE_CHANGE_S,
 					"run `systemctl restart k3s`"),

@@ -53,11 +53,19 @@ struct virtual_ip_facts {
 
 void virtual_ip_judge(const struct virtual_ip_facts *facts, struct findings *findings);
 
-/* Judges the Node of this machine, which is NULL if it is not registered.  `tunnel_is_foreign`
- * says that this machine lacks the address that node_tunnel_address() returns. */
-void node_judge(const json_t *node, const char *virtual_ip, bool tunnel_is_foreign,
-		struct findings *findings);
-/* The address to which flannel on other nodes sends Pod traffic, or "". */
-const char *node_tunnel_address(const json_t *node);
+struct node_facts {
+	const json_t *node;  /* of this machine; NULL if it is not registered */
+	const json_t *nodes; /* an array of all */
+	bool has_partner;    /* the machine belongs to a pair, or the cluster has another Node */
+	const char *virtual_ip;
+	bool tunnel_is_foreign; /* this machine lacks the address in flannel's public-ip */
+};
+
+void node_judge(const struct node_facts *facts, struct findings *findings);
+bool node_is_ready(const json_t *node);
+/* Counts the Nodes that are ready, and neither cordoned nor tainted for a condition. */
+size_t nodes_count_for_pods(const json_t *nodes);
+/* One of the annotations that flannel gives a Node, such as "public-ip", or "". */
+const char *node_flannel_text(const json_t *node, const char *name);
 
 #endif

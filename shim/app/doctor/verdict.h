@@ -19,6 +19,11 @@
 	(&(struct finding){.level = FINDING_WRONG, .alert = problem_kinds[PROBLEM_##problem].name, \
 			   .subject = (about), .grace_s = (grace), .mend = (remedy)})
 
+/* The same for an error that explains other findings. */
+#define ROOT_CAUSE(about, remedy) \
+	(&(struct finding){.level = FINDING_WRONG, .subject = (about), .mend = (remedy), \
+			   .is_cause = true})
+
 /* Returns an array that the caller releases. */
 json_t *verdicts_encode(const struct findings *findings);
 /* Adds the findings of such an array, which may be NULL. */

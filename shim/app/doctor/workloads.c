@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/doctor/workloads.h"
 
+#include "shim/app/doctor/verdict.h"
 #include "shim/base/plural.h"
-#include "shim/base/problem_table.h"
 #include "shim/base/slice.h"
 #include "sync/fleet/images/image_groups.h"
 #include "sync/object/object_json.h"
@@ -26,6 +26,7 @@ struct workload {
 	const char *kind;
 	const char *namespace;
 	char name[256];
+	char label[NAME_BYTES];
 };
 
 /* Gives "nginx" and "docker.io/library/nginx:latest" the same spelling.  A digest stands alone. */
@@ -57,10 +58,12 @@ static bool lists_image(const json_t *images, const char *image)
 	return false;
 }
 
-static bool lists_images(const json_t *images, const json_t *containers)
+static bool lists_images(const json_t *images, const json_t *pod)
 {
-	for (size_t i = 0; i < json_array_size(containers); i++)
-		if (!lists_image(images, object_json_text(json_array_get(containers, i), "image")))
+	struct pod_image image;
+
+	for (size_t at = 0; image_next(json_object_get(pod, "spec"), &at, &image);)
+		if (!lists_image(images, image.name))
 			return false;
 	return true;
 }
@@ -75,8 +78,7 @@ static enum workload_obstacle judge_images(const struct workload_facts *facts, c
 
 		if (object_json_is(node, "metadata.name", object_json_text(pod, "spec.nodeName")))
 			continue;
-		if (lists_images(images, object_json_at(pod, "spec.containers")) &&
-		    lists_images(images, object_json_at(pod, "spec.initContainers")))
+		if (lists_images(images, pod))
 			return WORKLOAD_MOVES;
 		if (json_array_size(images) == LISTED_IMAGES_MAX)
 			obstacle = WORKLOAD_UNKNOWN;
@@ -142,8 +144,9 @@ static bool find_workload(const json_t *pod, struct workload *workload)
 		workload->kind = "Deployment";
 		*dash = 0;
 	}
-	return object_json_is(pod, "status.phase", "Running") &&
-	       !object_json_is(owner, "kind", "DaemonSet") &&
+	snprintf(workload->label, sizeof(workload->label), "the %s %s/%s", workload->kind,
+		 workload->namespace, workload->name);
+	return !object_json_is(owner, "kind", "DaemonSet") &&
 	       !object_json_is(owner, "kind", "Node") && !object_json_is(owner, "kind", "Job");
 }
 
@@ -187,7 +190,7 @@ static void add_note(struct findings *findings, const char *label, const char *c
 	findings_report(findings, &note, "%s would not survive a failover%s", label, cause);
 }
 
-void workloads_judge(const struct workload_facts *facts, struct findings *findings)
+static void judge_failover(const struct workload_facts *facts, struct findings *findings)
 {
 	int named = 0, unnamed = 0, unknown = 0;
 	json_t *seen = json_object();
@@ -196,12 +199,11 @@ void workloads_judge(const struct workload_facts *facts, struct findings *findin
 		const json_t *pod = json_array_get(facts->pods, i);
 		enum workload_obstacle obstacle = judge_pod(facts, pod);
 		struct workload workload;
-		char label[NAME_BYTES];
+		const char *label = workload.label;
 
-		if (obstacle == WORKLOAD_MOVES || !find_workload(pod, &workload))
+		if (obstacle == WORKLOAD_MOVES || !object_json_is(pod, "status.phase", "Running") ||
+		    !find_workload(pod, &workload))
 			continue;
-		snprintf(label, sizeof(label), "the %s %s/%s", workload.kind, workload.namespace,
-			 workload.name);
 		if (json_object_get(seen, label))
 			continue;
 		json_object_set(seen, label, json_true());
@@ -214,8 +216,10 @@ void workloads_judge(const struct workload_facts *facts, struct findings *findin
 				 "use replicated storage, or run a replica on each machine");
 		else if (obstacle == WORKLOAD_PULLS)
 			add_note(findings, label,
-				 " without its registry, because its imagePullPolicy is Always",
-				 "set imagePullPolicy to IfNotPresent");
+				 " without its registry, because an image has the pull policy "
+				 "Always",
+				 "set imagePullPolicy, or the pullPolicy of an image volume, to "
+				 "IfNotPresent");
 		else
 			add_note(findings, label,
 				 " without its registry, because its image is only on one machine",
@@ -236,4 +240,58 @@ void workloads_judge(const struct workload_facts *facts, struct findings *findin
 		findings_say(findings, FINDING_OK, SUBJECT, NULL,
 			     "no missing image or local volume ties a workload to one machine");
 	json_decref(seen);
+}
+
+/* The reasons are ErrImagePull, ImagePullBackOff, ErrImageNeverPull and their like. */
+static bool waits_for_image(const json_t *statuses)
+{
+	for (size_t i = 0; i < json_array_size(statuses); i++)
+		if (strstr(object_json_text(json_array_get(statuses, i), "state.waiting.reason"),
+			   "Image"))
+			return true;
+	return false;
+}
+
+/* A workload with a ready Pod is left out, because an update that cannot start leaves it serving. */
+static void judge_missing_images(const struct workload_facts *facts, struct findings *findings)
+{
+	struct finding kind = *VERDICT(PODS_CANNOT_RUN, SUBJECT, GRACE_BOOT_S,
+				       "check the registry, the image's name and the pull Secret, "
+				       "or import the image. A kubelet deletes images when its "
+				       "disk is full");
+	char example[NAME_BYTES] = "an unlisted workload";
+	json_t *seen = json_object(), *pod;
+	struct workload workload;
+	size_t i, count = 0;
+
+	json_array_foreach(facts->pods, i, pod)
+	{
+		if (find_workload(pod, &workload) &&
+		    object_json_is(object_json_condition(pod, "Ready"), "status", "True"))
+			json_object_set(seen, workload.label, json_true());
+	}
+	json_array_foreach(facts->pods, i, pod)
+	{
+		if (!find_workload(pod, &workload) || json_object_get(seen, workload.label) ||
+		    !(waits_for_image(object_json_at(pod, "status.initContainerStatuses")) ||
+		      waits_for_image(object_json_at(pod, "status.containerStatuses"))))
+			continue;
+		json_object_set(seen, workload.label, json_true());
+		count++;
+		if (may_name(facts, pod, &workload))
+			memcpy(example, workload.label, sizeof(example));
+	}
+	kind.level = FINDING_WARNING;
+	if (count)
+		findings_report(findings, &kind,
+				"%s has no ready Pod, because its Node cannot get an image%s",
+				example, count > 1 ? ". Other workloads are affected too" : "");
+	json_decref(seen);
+}
+
+void workloads_judge(const struct workload_facts *facts, struct findings *findings)
+{
+	judge_missing_images(facts, findings);
+	if (json_array_size(facts->nodes) > 1)
+		judge_failover(facts, findings);
 }

@@ -27,8 +27,10 @@ static void put_text(const struct problems *problems, struct out *out)
 	size_t i;
 
 	out_begin_list(out, "problems");
-	for (i = 0; i < problems->count && i < TEXT_PROBLEMS_MAX; i++)
-		put_line(&problems->list[i], out);
+	for (int is_cause = 1; is_cause >= 0; is_cause--)
+		for (i = 0; i < problems->count && i < TEXT_PROBLEMS_MAX; i++)
+			if (problems->list[i].is_cause == is_cause)
+				put_line(&problems->list[i], out);
 	json_array_foreach(details, i, detail)
 	{
 		out_json(out, NULL, json_incref(detail));

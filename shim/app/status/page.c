@@ -3,6 +3,7 @@
 
 #include "shim/app/status/page_parts.h"
 #include "shim/base/version.h"
+#include "shim/output/problems.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,32 +27,34 @@ struct bytes page_script(void)
 
 /* --- what is wrong ---------------------------------------------------------------------------- */
 
+static void put_trouble(struct html *html, const json_t *trouble)
+{
+	/* The page of a site shows the notes of a machine only with its report. */
+	if (severity_of(trouble) == SEVERITY_INFO && text_of(trouble, "machine")[0])
+		return;
+	html_format(html, "<li class=%s><strong>", severity_name(severity_of(trouble)));
+	html_prose(html, text_of(trouble, "says"));
+	html_raw(html, "</strong><span>");
+	html_prose(html, text_of(trouble, "do"));
+	html_within(html, "</span><small>", text_of(trouble, "severity"), "");
+	if (text_of(trouble, "machine")[0])
+		html_within(html, ", machine ", text_of(trouble, "machine"), "");
+	if (text_of(trouble, "subject")[0])
+		html_within(html, ", ", text_of(trouble, "subject"), "");
+	if (text_of(trouble, "alert")[0])
+		html_within(html, ", alert ", text_of(trouble, "alert"), "");
+	html_raw(html, "</small></li>");
+}
+
 void page_put_troubles(struct html *html, const json_t *troubles)
 {
-	json_t *trouble;
-	size_t i;
-
 	if (!json_array_size(troubles))
 		return;
 	html_raw(html, "<ul class=troubles>");
-	json_array_foreach(troubles, i, trouble)
-	{
-		/* The page of a site shows the notes of a machine only with its report. */
-		if (severity_of(trouble) == SEVERITY_INFO && text_of(trouble, "machine")[0])
-			continue;
-		html_format(html, "<li class=%s><strong>", severity_name(severity_of(trouble)));
-		html_prose(html, text_of(trouble, "says"));
-		html_raw(html, "</strong><span>");
-		html_prose(html, text_of(trouble, "do"));
-		html_within(html, "</span><small>", text_of(trouble, "severity"), "");
-		if (text_of(trouble, "machine")[0])
-			html_within(html, ", machine ", text_of(trouble, "machine"), "");
-		if (text_of(trouble, "subject")[0])
-			html_within(html, ", ", text_of(trouble, "subject"), "");
-		if (text_of(trouble, "alert")[0])
-			html_within(html, ", alert ", text_of(trouble, "alert"), "");
-		html_raw(html, "</small></li>");
-	}
+	for (int is_cause = 1; is_cause >= 0; is_cause--)
+		for (size_t i = 0; i < json_array_size(troubles); i++)
+			if (problem_is_cause(json_array_get(troubles, i)) == is_cause)
+				put_trouble(html, json_array_get(troubles, i));
 	html_raw(html, "</ul>");
 }
 

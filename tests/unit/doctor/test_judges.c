@@ -193,10 +193,85 @@ static void a_node_takes_pods_and_their_traffic(void **state)
 	(void)state;
 	for (size_t i = 0; i < COUNT(rows); i++) {
 		json_t *node = parse(rows[i].node);
+		json_t *nodes = json_pack("[Oo]", node, parse(NODE("'spec': {}")));
 
-		node_judge(node, "10.0.0.10", rows[i].is_foreign, &findings);
+		node_judge(&(struct node_facts){node, nodes, true, "10.0.0.10", rows[i].is_foreign},
+			   &findings);
+		json_decref(nodes);
 		expect(&findings, rows[i].summary, "");
 		json_decref(node);
+	}
+}
+
+#define TAINTED(key) NODE("'spec': {'taints': [{'key': 'own'}, {'key': '" key "'}]}")
+#define FULL TAINTED("node.kubernetes.io/disk-pressure")
+#define CORDONED \
+	NODE("'spec': {'unschedulable': true, 'taints': [{'key': " \
+	     "'node.kubernetes.io/unschedulable'}]}")
+
+static void a_tainted_node_takes_no_pods(void **state)
+{
+	static const struct {
+		const char *nodes, *summary, *word;
+	} rows[] = {
+		{"[" FULL "]", "PodsCannotRun/115 ", "disk-pressure"},
+		{"[{}]", "PodsCannotRun/115 ", "not ready"},
+		{"[" TAINTED("node.kubernetes.io/out-of-service") "]", "PodsCannotRun/115 ",
+		 "out-of"},
+		{"[" TAINTED("example.com/gpu") "]", "", "ready for Pods"},
+		{"[" CORDONED "]", "note ", "cordoned"},
+		{"[" FULL ", " FULL "]", "PodsCannotRun/115 FailoverBroken/115 ", ""},
+		{"[" FULL ", " CORDONED "]", "PodsCannotRun/115 FailoverBroken/115 ", ""},
+		{"[" FULL ", " TAINTED("own") "]", "FailoverBroken/115 ", "disk-pressure"},
+		{"[" TAINTED("own") ", " FULL "]", "", "ready for Pods"},
+	};
+	struct findings findings = {0};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		json_t *nodes = parse(rows[i].nodes);
+
+		node_judge(&(struct node_facts){json_array_get(nodes, 0), nodes,
+						json_array_size(nodes) > 1, "", false},
+			   &findings);
+		expect(&findings, rows[i].summary, rows[i].word);
+		json_decref(nodes);
+	}
+}
+
+#define WITH_STATUS(owner, status) \
+	"{'metadata': {'namespace': 'shop', 'ownerReferences': [{'kind': '" owner "', " \
+	"'name': 'web'}]}, 'status': {" status "}}"
+#define WAITS(owner, reason) \
+	WITH_STATUS(owner, "'containerStatuses': [{'state': {'waiting': {'reason': '" reason "'}}}]")
+#define SERVES WITH_STATUS("StatefulSet", "'conditions': [{'type': 'Ready', 'status': 'True'}]")
+
+static void a_workload_that_is_down_for_lack_of_its_image_is_reported(void **state)
+{
+	static const struct {
+		const char *pods;
+		bool is_for_hub;
+		const char *summary, *word;
+	} rows[] = {
+		{"[" WAITS("StatefulSet", "ImagePullBackOff") "]", false, "PodsCannotRun/115 ",
+		 "StatefulSet shop/web"},
+		{"[" WAITS("StatefulSet", "ErrImagePull") "]", true, "PodsCannotRun/115 ",
+		 "unlisted"},
+		{"[" WAITS("StatefulSet", "ErrImagePull") ", " SERVES "]", false, "", ""},
+		{"[" WAITS("StatefulSet", "ContainerCreating") "]", false, "", ""},
+		{"[" WAITS("DaemonSet", "ErrImagePull") "]", false, "", ""},
+	};
+	struct findings findings = {0};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		json_t *pods = parse(rows[i].pods);
+
+		workloads_judge(
+			&(struct workload_facts){.pods = pods, .is_for_hub = rows[i].is_for_hub},
+			&findings);
+		expect(&findings, rows[i].summary, rows[i].word);
+		json_decref(pods);
 	}
 }
 
@@ -224,6 +299,11 @@ static void workloads_that_cannot_move_are_named_unless_they_are_local(void **st
 		{WEB("'initContainers': [{'image': 'own'}]"), "note ", "image"},
 		{WEB("'containers': [{'image': 'nginx', 'imagePullPolicy': 'Always'}]"), "note ",
 		 "Always"},
+		{WEB("'volumes': [{'emptyDir': {}}, {'image': {'reference': 'own'}}]"), "note ",
+		 "only on one"},
+		{WEB("'volumes': [{'image': {'reference': 'nginx', 'pullPolicy': 'Always'}}]"),
+		 "note ", "Always"},
+		{WEB("'ephemeralContainers': [{'image': 'own'}]"), "", ""},
 		{DAEMON, "", ""},
 		{WEB(CLAIM("disk")), "note ", "volume"},
 		{WEB(CLAIM("nfs")), "", ""},
@@ -283,6 +363,8 @@ int main(void)
 		cmocka_unit_test(a_list_of_this_store_has_one_of_its_revisions),
 		cmocka_unit_test(exactly_one_machine_holds_the_virtual_ip),
 		cmocka_unit_test(a_node_takes_pods_and_their_traffic),
+		cmocka_unit_test(a_tainted_node_takes_no_pods),
+		cmocka_unit_test(a_workload_that_is_down_for_lack_of_its_image_is_reported),
 		cmocka_unit_test(workloads_that_cannot_move_are_named_unless_they_are_local),
 	};
 
