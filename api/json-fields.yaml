@@ -61,6 +61,8 @@ outputs:
         subject: The subject under which `kedge doctor` lists the problem, if it has its own
         source: >-
           `machine` if the periodic checks of the machine have found the problem, and otherwise absent
+        is-cause: >-
+          `true` for a wrong clock or a changed address, from which other problems may follow, and otherwise absent
         condition: >-
           For a problem of a pair, the name of the [condition](../internals/pair-protocol.md#conditions). Some other problems
           have `refused` (the hub refuses this site), `identity-missing` (the data directory lacks the identity of its
@@ -340,6 +342,7 @@ outputs:
         received, age-seconds: When the report arrived, by the hub's clock
         superseded: True if another machine has taken this machine's place
         current: False if the report is superseded or outdated. It then raises no problem.
+        unreachable: True if the machine seems to be off or cut off, so that its state is unknown
         findings: A list with the fields of [problems](#problems), the most severe first
         omitted: The number of findings that did not fit, if there are any
 
@@ -509,7 +512,7 @@ outputs:
         sites-offset, sites-next-offset: The offset of the request, and that of the next sites if there are more
         sites: Up to 500 sites, each with its name in `site`, its `troubles`, and the figures that it last reported
         status: >-
-          A site's state: `in sync`, `sending`, `mismatch`, `stalled`, `disconnected` or `invited`
+          A site's [state of replication](#replication-states), or `invited`
         state: >-
           An older form of `status`: `even`, `sending`, `away` or `invited`
         versions: The releases that the site's machines run

@@ -46,6 +46,19 @@ static const char *conn_status(const struct sync_conn *conn, const struct peer_s
 	return status->has_more ? "receiving" : "sending";
 }
 
+const char *status_name(const struct daemon_site *site, const struct sync_conn *conn)
+{
+	if (conn)
+		return conn_status(conn, &conn->status);
+	if (site->is_removed)
+		return "removed";
+	if (sync_site_failure(site->site))
+		return "failed";
+	if (pause_is_on(site->daemon, site->site->name))
+		return "paused";
+	return peer_histories_stalled(site->site) ? "stalled" : "disconnected";
+}
+
 static void put_stall(struct out *out, const struct peer_history *history)
 {
 	if (!history->cause)
@@ -181,12 +194,7 @@ static void put_idle(struct out *out, struct daemon_site *site, bool is_connecte
 
 	if (!is_connected) {
 		out_format(out, "state", "not linked");
-		out_format(out, "status", "%s",
-			   site->is_removed		   ? "removed"
-			   : sync_site_failure(site->site) ? "failed"
-			   : is_paused			   ? "paused"
-			   : stalled			   ? "stalled"
-							   : "disconnected");
+		out_format(out, "status", "%s", status_name(site, NULL));
 	}
 	if (!is_connected && stalled && !site->is_removed) {
 		put_stall(out, stalled);
@@ -197,19 +205,25 @@ static void put_idle(struct out *out, struct daemon_site *site, bool is_connecte
 		out_truth(out, "paused", true);
 }
 
-void status_complete_row(json_t *row, bool is_known, bool is_paused)
+const char *status_name_of_row(const json_t *row, bool is_known, bool is_paused)
 {
 	const char *state = json_string_value(json_object_get(row, "state"));
 	const char *status = json_string_value(json_object_get(row, "status"));
 	bool is_connected = state && !strcmp(state, "linked");
 
 	if (!is_known)
-		status = "unknown";
-	else if (!is_connected && is_paused)
-		status = "paused";
-	else if (!status || !strcmp(status, "paused")) /* from an older hub, or resumed since */
-		status = is_connected ? "connected" : "disconnected";
-	json_object_set_new(row, "status", json_string(status));
+		return "unknown";
+	if (!is_connected && is_paused)
+		return "paused";
+	if (!status || !strcmp(status, "paused")) /* from an older hub, or resumed since */
+		return is_connected ? "connected" : "disconnected";
+	return status;
+}
+
+void status_complete_row(json_t *row, bool is_known, bool is_paused)
+{
+	json_object_set_new(row, "status",
+			    json_string(status_name_of_row(row, is_known, is_paused)));
 	json_object_del(row, "paused");
 	if (is_paused)
 		json_object_set_new(row, "paused", json_true());

@@ -9,6 +9,14 @@
 #include "shim/output/out.h"
 #include "sync/host/daemon.h"
 
+struct daemon_site;
+struct sync_conn;
+
+/* The state of replication that every view shows.  `conn` is NULL if the site has no connection. */
+const char *status_name(const struct daemon_site *site, const struct sync_conn *conn);
+/* The same from a row that another hub has reported, or from NULL if no hub has. */
+const char *status_name_of_row(const json_t *row, bool is_known, bool is_paused);
+
 /* Adds the role of this server and, at a site, the state of the connection to the hub. */
 void status_put_own_role(struct sync_daemon *daemon, struct out *out);
 /* These two add a row for each site, or for each connection, to an open list. */

@@ -7,6 +7,7 @@
 #include "sync/host/own_ranges.h"
 #include "sync/host/peer_history.h"
 #include "sync/host/refusal.h"
+#include "sync/host/site_status.h"
 #include "sync/hub/etcd/state.h"
 #include "sync/hub/fleet_rows.h"
 
@@ -41,6 +42,8 @@ static void take(const struct fleet *before, const struct enrol_site *enrolled,
 		*site = *known;
 	if (before->ticks && site->enrolled.state != SITE_JOINED)
 		site->expected_ms = daemon_now_ms() + THRESHOLD_REBOOT_S * MS_PER_SECOND;
+	if (!before->ticks && before->daemon->hub)
+		site->awaited_ms = daemon_now_ms() + THRESHOLD_REBOOT_S * MS_PER_SECOND;
 	site->enrolled = *enrolled;
 	site->health.version = bytes_of(NULL, 0); /* it stands in `version` */
 }
@@ -94,7 +97,20 @@ static void look_at_list(struct fleet *fleet)
 
 /* --- how far they are ------------------------------------------------------------------------- */
 
-static void look_at(struct fleet *fleet, const struct sync_conn *conn)
+static void set_status(struct fleet_site *site, const char *status)
+{
+	snprintf(site->status, sizeof(site->status), "%s", status);
+}
+
+const char *fleet_status_of(const struct fleet_site *site)
+{
+	if (site->enrolled.state == SITE_INVITED)
+		return "invited";
+	return site->status[0] ? site->status : "disconnected";
+}
+
+static void look_at(struct fleet *fleet, const struct daemon_site *served,
+		    const struct sync_conn *conn)
 {
 	struct fleet_site *site = fleet_find(fleet, fleet->daemon->hub ? link_peer(conn->link)->name
 								       : FLEET_HUB_NAME);
@@ -102,6 +118,7 @@ static void look_at(struct fleet *fleet, const struct sync_conn *conn)
 	if (!site)
 		return;
 	site->is_linked = true;
+	set_status(site, status_name(served, conn));
 	site->has_too_large_key = conn->status.too_large[0];
 	site->is_even = conn->status.is_even && !sync_site_has_mismatch(conn->site);
 	site->seen_ms = daemon_wall_ms();
@@ -133,6 +150,7 @@ static struct fleet_site *site_of_engine(struct fleet *fleet, const char *name)
 static void note_failed_start(const struct fleet *fleet, struct fleet_site *site)
 {
 	site->is_engine_dead = true;
+	set_status(site, "failed");
 	site->is_elsewhere = false;
 	if (fleet->daemon->hub && site->enrolled.profile == PROFILE_TWIN)
 		reported_card_make_failed(&site->reported, &site->enrolled);
@@ -152,6 +170,8 @@ const struct fleet_site *fleet_refresh(struct fleet *fleet, const struct daemon_
 		held_summary_of(engine->engine, &site->holds);
 		site->is_linked = site->is_linked_elsewhere = site->is_elsewhere = false;
 		site->stall_elsewhere = NULL;
+		site->status_elsewhere[0] = 0;
+		set_status(site, status_name(served, NULL));
 		site->oversized = engine->counters.conflicts.oversized;
 		site->unreplicated = engine_unreplicated_count(engine->engine);
 		site->has_duplicate = site->has_duplicate_elsewhere = false;
@@ -166,7 +186,7 @@ const struct fleet_site *fleet_refresh(struct fleet *fleet, const struct daemon_
 	list_for_each (node, &engine->histories)
 		look_at_history(fleet, container_of(node, struct peer_history, node));
 	list_for_each (node, &engine->conns)
-		look_at(fleet, container_of(node, struct sync_conn, node));
+		look_at(fleet, served, container_of(node, struct sync_conn, node));
 	return site;
 }
 
@@ -362,6 +382,7 @@ void fleet_tick(struct fleet *fleet)
 		fleet_rows_read(fleet);
 	for (size_t i = 0; i < fleet->count; i++) {
 		fleet->sites[i].is_linked = fleet->sites[i].is_linked_elsewhere;
+		set_status(&fleet->sites[i], fleet->sites[i].status_elsewhere);
 		fleet->sites[i].has_duplicate = fleet->sites[i].has_duplicate_elsewhere;
 		fleet->sites[i].is_engine_dead = fleet->sites[i].is_engine_dead_elsewhere;
 		fleet->sites[i].traffic =

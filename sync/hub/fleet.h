@@ -27,6 +27,8 @@
 
 struct fleet_site {
 	struct enrol_site enrolled; /* at a site: the name alone */
+	char status[16];	    /* see fleet_status_of() */
+	char status_elsewhere[16];
 	bool is_linked;
 	bool is_even;
 	bool is_elsewhere;	  /* another hub over the same etcd has it, or none yet */
@@ -51,6 +53,7 @@ struct fleet_site {
 	const char *stall_elsewhere;
 	int64_t seen_ms;     /* wall, when it was last linked; 0: not since this server started */
 	int64_t expected_ms; /* monotonic; a site that has just joined may be absent until then */
+	int64_t awaited_ms; /* monotonic; a hub that has just started awaits its sites until then */
 	struct held_summary holds;
 	struct health health;
 	char version[HEALTH_VERSION_BYTES_MAX + 1];
@@ -98,6 +101,9 @@ void fleet_fini(struct fleet *fleet);
 void fleet_hear(struct fleet *fleet, const struct sync_conn *conn, const struct health *health);
 
 struct fleet_site *fleet_find(const struct fleet *fleet, const char *name); /* or NULL */
+
+/* The "status" of the site's row in `kedge status` at the last tick, or "invited". */
+const char *fleet_status_of(const struct fleet_site *site);
 
 /* Oldest first; returns how many. */
 size_t fleet_lags(const struct fleet *fleet, const struct fleet_site *site,

@@ -2,6 +2,7 @@
 #include "sync/hub/fleet_rows.h"
 
 #include "sync/host/peer_history.h"
+#include "sync/host/site_status.h"
 #include "sync/hub/etcd/hub_peers.h"
 #include "sync/hub/etcd/state.h"
 #include "sync/hub/site_problems.h"
@@ -74,10 +75,15 @@ void fleet_rows_read(struct fleet *fleet)
 		site->is_linked_elsewhere = object_json_is(row, "state", "linked");
 		site->is_engine_dead_elsewhere = object_json_is(row, "engine", "failed");
 		site->has_duplicate_elsewhere = json_object_get(row, "kept-out");
-		if (site->enrolled.profile == PROFILE_TWIN)
-			reported_card_make(&site->reported, &site->enrolled, row,
-					   row ? is_fresh : is_whole,
-					   pause_is_on(fleet->daemon, site->enrolled.name));
+		if (site->enrolled.profile == PROFILE_TWIN) {
+			bool is_known = row ? is_fresh : is_whole;
+			bool is_paused = pause_is_on(fleet->daemon, site->enrolled.name);
+
+			reported_card_make(&site->reported, &site->enrolled, row, is_known,
+					   is_paused);
+			snprintf(site->status_elsewhere, sizeof(site->status_elsewhere), "%s",
+				 status_name_of_row(row, is_known, is_paused));
+		}
 		if (row)
 			read_row(site, row);
 	}

@@ -157,3 +157,34 @@ void report_list_refresh(json_t *list, uint32_t key, int64_t now_ms)
 			json_boolean(is_recent && has_valid_key && !is_superseded(entry)));
 	}
 }
+
+static bool reports(const json_t *entry, enum problem_id id)
+{
+	const json_t *findings = json_object_get(entry, "findings");
+
+	for (size_t i = 0; i < json_array_size(findings); i++)
+		if (problem_named(machine_report_text(json_array_get(findings, i), "alert")) == id)
+			return json_is_true(json_object_get(entry, "current"));
+	return false;
+}
+
+static bool misses_peer(const json_t *entry)
+{
+	return reports(entry, PROBLEM_PAIR_ALONE) || reports(entry, PROBLEM_PAIR_WAITS) ||
+	       reports(entry, PROBLEM_PAIR_UNSURE);
+}
+
+/* A running machine whose server is missed reports the cause itself. */
+bool report_list_is_unreachable(const json_t *list, const json_t *entry, int64_t away_ms)
+{
+	bool is_missed = number_of(entry, "received-ms") < away_ms;
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *other = json_array_get(list, i);
+
+		is_missed |= number_of(other, "received-ms") > number_of(entry, "received-ms") &&
+			     misses_peer(other);
+	}
+	return is_missed && !is_superseded(entry) && !misses_peer(entry) &&
+	       !reports(entry, PROBLEM_SERVER_DOWN);
+}

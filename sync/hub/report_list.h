@@ -23,5 +23,8 @@ json_t *report_list_restore(const json_t *stored);
 bool report_list_add(json_t *list, const json_t *entry);
 /* Updates "current" for the site's present key and the present time. */
 void report_list_refresh(json_t *list, uint32_t key, int64_t now_ms);
+/* Whether the machine of this entry seems to be off or cut off, although its report may be recent.
+ * The site has been disconnected since `away_ms` or earlier, unless that is 0. */
+bool report_list_is_unreachable(const json_t *list, const json_t *entry, int64_t away_ms);
 
 #endif

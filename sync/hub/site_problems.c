@@ -35,7 +35,10 @@ static void add_connection(const struct fleet_site *site, struct problems *probl
 	int64_t now_s = daemon_wall_s(), away_minutes = (now_s - site->seen_ms / 1000) / 60;
 	int64_t valid_s = site->enrolled.expires_s - now_s;
 	bool is_away = !site->is_linked && daemon_now_ms() >= site->expected_ms;
+	struct problem unseen = problem_of(PROBLEM_SITE_AWAY, NULL);
 
+	if (daemon_now_ms() < site->awaited_ms)
+		unseen.severity = SEVERITY_UNKNOWN;
 	if (site->has_duplicate)
 		problems_report(
 			problems, with_condition(PROBLEM_SITE_DUPLICATE, "duplicate"),
@@ -47,8 +50,7 @@ static void add_connection(const struct fleet_site *site, struct problems *probl
 				"The hub refuses this site, so nothing replicates: %s.",
 				site->refusal);
 	else if (is_away && !site->seen_ms)
-		problems_raise(problems, PROBLEM_SITE_AWAY,
-			       "Disconnected since this server started.");
+		problems_report(problems, unseen, "Disconnected since this server started.");
 	else if (is_away && away_minutes >= THRESHOLD_AWAY_MINUTES)
 		problems_raise(problems, PROBLEM_SITE_AWAY, "Disconnected for %" PRId64 " min.",
 			       away_minutes);

@@ -8,6 +8,7 @@
 #include "shim/base/plain.h"
 #include "shim/base/problem_table.h"
 #include "shim/output/machine_report.h"
+#include "shim/output/problems.h"
 
 #include <string.h>
 
@@ -43,6 +44,19 @@ static void print_finding(const json_t *finding)
 		plain_line(stdout, "    fix  %s", remedy);
 }
 
+/* The problems of a site include those of its machines, which have their own sections. */
+static void print_findings(const json_t *findings)
+{
+	for (int is_cause = 1; is_cause >= 0; is_cause--)
+		for (size_t i = 0; i < json_array_size(findings); i++) {
+			const json_t *finding = json_array_get(findings, i);
+
+			if (problem_is_cause(finding) == is_cause &&
+			    !json_object_get(finding, "machine"))
+				print_finding(finding);
+		}
+}
+
 static void print_heading(const json_t *machine)
 {
 	static const struct {
@@ -60,6 +74,8 @@ static void print_heading(const json_t *machine)
 		   age_s / units[unit].seconds, units[unit].name);
 	if (is_set(machine, "superseded"))
 		puts("Another machine has replaced it, so its findings no longer count.");
+	else if (is_set(machine, "unreachable"))
+		puts("The machine seems to be off or cut off, so its present state is unknown.");
 	else if (!is_set(machine, "current"))
 		puts("This report is outdated, so the machine's present state is unknown.");
 }
@@ -70,12 +86,12 @@ static void print_machine(const json_t *machine)
 	json_int_t omitted = json_integer_value(json_object_get(machine, "omitted"));
 
 	print_heading(machine);
-	for (size_t i = 0; i < json_array_size(findings); i++)
-		print_finding(json_array_get(findings, i));
+	print_findings(findings);
 	if (omitted)
 		printf("Findings that did not fit: %lld. Run `kedge doctor` on the machine.\n",
 		       omitted);
-	else if (!json_array_size(findings))
+	else if (!json_array_size(findings) && is_set(machine, "current") &&
+		 !is_set(machine, "unreachable"))
 		puts("The checks found no problem.");
 }
 
@@ -107,9 +123,7 @@ static void print_site(const json_t *site)
 	plain_line(stdout, "Site %s %s.", machine_report_text(site, "site"), connection_of(site));
 	if (!is_set(site, "complete"))
 		puts("This hub cannot read its etcd, so reports may be missing or old.");
-	for (size_t i = 0; i < json_array_size(problems); i++)
-		if (!json_object_get(json_array_get(problems, i), "machine"))
-			print_finding(json_array_get(problems, i));
+	print_findings(problems);
 	for (size_t i = 0; i < json_array_size(machines); i++)
 		print_machine(json_array_get(machines, i));
 	if (!json_array_size(machines) && is_set(site, "joined") && is_set(site, "complete"))
@@ -136,8 +150,9 @@ static bool fails(const json_t *site)
 	for (size_t i = 0; i < json_array_size(machines); i++) {
 		const json_t *machine = json_array_get(machines, i);
 
-		if (is_set(machine, "current") &&
-		    has_critical(json_object_get(machine, "findings")))
+		if (is_set(machine, "unreachable") ||
+		    (is_set(machine, "current") &&
+		     has_critical(json_object_get(machine, "findings"))))
 			return true;
 	}
 	return !is_set(site, "complete") || has_critical(json_object_get(site, "problems"));

@@ -63,7 +63,7 @@ static void put_problems(struct html *html, const json_t *site, size_t count_max
 		html_format(html, "and %zu more</a>", count - count_max);
 	}
 	if (!count && !has_status(site, "invited"))
-		html_raw(html, has_status(site, "disconnected") ? "unknown" : "none");
+		html_raw(html, is_away(site) ? "unknown" : "none");
 }
 
 static void put_row(struct html *html, const json_t *status, const json_t *site)

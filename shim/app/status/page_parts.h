@@ -27,6 +27,12 @@ static inline enum severity severity_of(const json_t *problem)
 	return severity_named(json_string_value(json_object_get(problem, "severity")));
 }
 
+/* Whether a site that has joined has no connection, for whatever reason. */
+static inline bool is_away(const json_t *site)
+{
+	return !strcmp(text_of(site, "state"), "away");
+}
+
 static inline bool has_status(const json_t *site, const char *status)
 {
 	return !strcmp(text_of(site, "status"), status);

@@ -14,9 +14,9 @@ static const char *class_of(const char *state)
 {
 	if (!strcmp(state, "in sync"))
 		return "good";
-	if (!strcmp(state, "stalled") || !strcmp(state, "mismatch"))
+	if (!strcmp(state, "stalled") || !strcmp(state, "mismatch") || !strcmp(state, "failed"))
 		return "bad";
-	return !strcmp(state, "disconnected") ? "warn" : "";
+	return !strcmp(state, "disconnected") || !strcmp(state, "paused") ? "warn" : "";
 }
 
 void page_put_state(struct html *html, const json_t *site, const json_t *now)
@@ -41,7 +41,7 @@ void page_put_state(struct html *html, const json_t *site, const json_t *now)
 void page_put_lag(struct html *html, const json_t *site)
 {
 	html_line(html, json_object_get(site, "lag-history"), LAG_TOP_S, "Lag in the last hour");
-	if (has_status(site, "disconnected")) {
+	if (is_away(site)) {
 		html_raw(html, "<small>unknown</small>");
 		return;
 	}
@@ -96,6 +96,12 @@ void page_put_labels_problem(struct html *html, const json_t *status)
 
 /* --- the page --------------------------------------------------------------------------------- */
 
+static bool is_current(const json_t *machine)
+{
+	return json_is_true(json_object_get(machine, "current")) &&
+	       !json_is_true(json_object_get(machine, "unreachable"));
+}
+
 static bool has_current_reports(const json_t *site)
 {
 	const json_t *machine;
@@ -103,7 +109,7 @@ static bool has_current_reports(const json_t *site)
 
 	json_array_foreach(json_object_get(site, "machines"), i, machine)
 	{
-		if (json_is_true(json_object_get(machine, "current")))
+		if (is_current(machine))
 			count++;
 		else if (!json_is_true(json_object_get(machine, "superseded")))
 			return false;
@@ -126,7 +132,9 @@ static void put_verdict(struct html *html, const json_t *site)
 		say_verdict(html, "warn", "This site needs attention.");
 	else if (has_status(site, "invited"))
 		say_verdict(html, "", "This site has not joined yet.");
-	else if (has_status(site, "disconnected"))
+	else if (has_status(site, "paused"))
+		say_verdict(html, "warn", "An operator has paused sync with this site.");
+	else if (is_away(site))
 		say_verdict(html, "warn", "This site is disconnected, so its health is unknown.");
 	else if (worst == SEVERITY_UNKNOWN)
 		say_verdict(html, "", "No problem is known, but a check has no result.");
@@ -165,10 +173,13 @@ static void put_machine(struct html *html, const json_t *machine, const json_t *
 	html_raw(html, " ago</small></h3>");
 	if (json_is_true(json_object_get(machine, "superseded")))
 		html_raw(html, "<p class=warn>Another machine has replaced this one.</p>");
-	else if (!json_is_true(json_object_get(machine, "current")))
+	else if (json_is_true(json_object_get(machine, "unreachable")))
+		html_raw(html, "<p class=warn>The machine seems to be off or cut off, so its"
+			       " present state is unknown.</p>");
+	else if (!is_current(machine))
 		html_raw(html, "<p class=warn>This report is out of date.</p>");
 	page_put_troubles(html, findings);
-	if (!json_array_size(findings))
+	if (!json_array_size(findings) && is_current(machine))
 		html_raw(html, "<p class=\"table none\">The checks found no problem.</p>");
 	if (number_of(machine, "omitted"))
 		html_format(html,
@@ -191,9 +202,6 @@ static void put_machines(struct html *html, const json_t *site)
 			 "<p class=\"table none\" id=unreported>No machine of this site has sent a"
 			 " report. A machine reports if it has joined, runs a release newer than"
 			 " 0.5.0, and has <code>kedge-check.timer</code> enabled.</p>");
-	else if (has_status(site, "disconnected"))
-		html_raw(html, "<p>The site is disconnected. Its machines may have changed since"
-			       " these reports.</p>");
 	for (size_t i = 0; i < json_array_size(machines); i++)
 		put_machine(html, json_array_get(machines, i), json_object_get(site, "now"));
 }

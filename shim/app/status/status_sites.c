@@ -3,14 +3,17 @@
 
 #include "shim/app/status/site_filter.h"
 #include "shim/app/status/status.h"
+#include "shim/base/thresholds.h"
 #include "shim/output/machine_report.h"
 #include "sync/hub/hub.h"
+#include "sync/hub/report_list.h"
 #include "sync/hub/site_problems.h"
 #include "sync/hub/site_reports.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 
+#define SEEN_MARGIN_MS 2000 /* the hub notes its connections once a second */
 #define LIST_BYTES_MAX (4 * MIB) /* long reports end a list early, which bounds its memory */
 
 /* The order of the list.  A site that has just disconnected has no problem yet. */
@@ -39,6 +42,7 @@ static struct site_sources sources_of(struct sync_daemon *sync, const struct sit
 
 /* --- one site --------------------------------------------------------------------------------- */
 
+/* The older form of fleet_status_of(). */
 static const char *state_of(const struct fleet_site *site)
 {
 	if (site->enrolled.state == SITE_INVITED)
@@ -46,20 +50,6 @@ static const char *state_of(const struct fleet_site *site)
 	if (!site->is_linked)
 		return "away";
 	return site->is_even ? "even" : "sending";
-}
-
-/* The words of `kedge status`; state_of() has the released ones. */
-static const char *status_of(const struct fleet_site *site)
-{
-	if (site->enrolled.state == SITE_INVITED)
-		return "invited";
-	if (site->stall)
-		return "stalled";
-	if (!site->is_linked)
-		return "disconnected";
-	if (site->mismatches)
-		return "mismatch";
-	return site->is_even ? "in sync" : "sending";
 }
 
 static void put_lags(struct out *out, const struct fleet *fleet, const struct fleet_site *site)
@@ -113,7 +103,7 @@ static void put_site(struct out *out, const struct site_sources *from,
 
 	out_format(out, "site", "%s", site->enrolled.name);
 	out_format(out, "state", "%s", state_of(site));
-	out_format(out, "status", "%s", status_of(site));
+	out_format(out, "status", "%s", fleet_status_of(site));
 	out_json(out, "versions", versions_of(from, site));
 	if (labels)
 		out_json(out, "labels", json_incref(labels));
@@ -132,7 +122,7 @@ static void put_site(struct out *out, const struct site_sources *from,
 	}
 }
 
-static void put_machine(struct out *out, const json_t *report)
+static void put_machine(struct out *out, const json_t *report, bool is_unreachable)
 {
 	static const char *const members[] = {"machine",    "machine-id", "version", "current",
 					      "superseded", "findings",	  "omitted"};
@@ -146,19 +136,33 @@ static void put_machine(struct out *out, const json_t *report)
 		if (value)
 			out_json(out, members[i], json_deep_copy(value));
 	}
+	out_truth(out, "unreachable", is_unreachable);
 	out_time(out, "received", received_ms);
 	out_number(out, "age-seconds", MAX(age_ms, 0) / MS_PER_SECOND);
 	out_end(out);
 }
 
+/* A machine can report without a sync connection, but then only a new report is evidence. */
+static int64_t away_ms_of(const struct fleet_site *site)
+{
+	if (!site || strcmp(fleet_status_of(site), "disconnected") != 0)
+		return 0;
+	return MAX(site->seen_ms + SEEN_MARGIN_MS,
+		   daemon_wall_ms() - THRESHOLD_REBOOT_S * MS_PER_SECOND);
+}
+
 void status_machines_put(const struct sync_hub *hub, const char *site, struct out *out)
 {
 	const json_t *reports = site_reports_of(hub, site);
+	const int64_t away_ms = away_ms_of(fleet_find(hub->fleet, site));
 
 	out_truth(out, "complete", site_records_are_known(hub));
 	out_begin_list(out, "machines");
-	for (size_t i = 0; i < json_array_size(reports); i++)
-		put_machine(out, json_array_get(reports, i));
+	for (size_t i = 0; i < json_array_size(reports); i++) {
+		const json_t *report = json_array_get(reports, i);
+
+		put_machine(out, report, report_list_is_unreachable(reports, report, away_ms));
+	}
 	out_end(out);
 }
 
@@ -205,7 +209,7 @@ static bool matches(struct out *out, const struct site_sources *from, const stru
 {
 	struct site_summary summary = {
 		.name = site->enrolled.name,
-		.state = status_of(site),
+		.state = fleet_status_of(site),
 		.versions = versions_of(from, site),
 		.labels = json_object_get(from->labels->by_site, site->enrolled.name),
 	};

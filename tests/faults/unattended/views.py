@@ -162,7 +162,7 @@ def dead_engine(site):
     path.unlink()
     path.mkdir()
     world.hub.start()
-    world.hubs_show({"KedgeEngineDead": CRITICAL, "KedgeSiteAway": WARNING}, "Unknown")
+    world.hubs_show({"KedgeEngineDead": CRITICAL}, "Unknown")
     path.rmdir()
     for server in world.hub, world.shop:
         server.command("resume", "--site", "shop")
@@ -256,6 +256,37 @@ def new_site(site):
     agree(hub, of_site={"KedgeSiteAway": WARNING})
 
 
+def restarted_hub(site):
+    world = World(site, "own")
+    world.shop.stop()
+    world.hub.stop()
+    world.hub.start()
+    eventually("the site's state is unknown", lambda: [("KedgeSiteAway", "unknown")] == [
+        (entry["alert"], entry["severity"]) for entry in status(world.hub).get("problems", [])])
+    require("the site has time to connect", not happens(lambda: not is_healthy(world.hub), 60, 2))
+    happens(lambda: not is_healthy(world.hub), pause_s=2)
+    agree(world.hub, of_site={"KedgeSiteAway": WARNING})
+
+
+def paused_site(site, store):
+    world = World(site, store)
+
+    def states(hub):
+        with HTTP.open(hub.page + "/status.json", timeout=10) as response:
+            return [row["status"] for row in json.load(response)["sites"] + status(hub)["sites"]]
+
+    def expect(state):
+        for hub in world.hubs:
+            eventually(f"the page and the status say {state}", lambda hub=hub: states(hub) == [state] * 2)
+
+    expect("in sync")
+    world.hub.command("pause", "--site", "shop")
+    expect("paused")
+    world.shop.stop()
+    world.hub.command("resume", "--site", "shop")
+    expect("disconnected")
+
+
 def nested_prefix(site, prefix):
     world = World(site, "own")
     keys = "/a/b", "/k8s/a", "/registry/configmaps/shop/a", prefix + "/masterleases/10.0.0.1"
@@ -303,8 +334,8 @@ def faulty_etcd(site):
 
 
 QUICK = """full_site:own dead_engine machine_finding:own stale_finding:own server_down:etcd crash_loop
-    stop_ends_crash_loop nested_prefix:/k8s/shop absent_etcd""".split()
+    stop_ends_crash_loop nested_prefix:/k8s/shop absent_etcd paused_site:own paused_site:etcd""".split()
 LONG = """long_reboot new_site full_site:etcd machine_finding:etcd stale_finding:etcd server_down:own
-    follower_crash_loop nested_prefix:/registry/tenants/shop faulty_etcd silent_machine""".split()
+    follower_crash_loop nested_prefix:/registry/tenants/shop faulty_etcd silent_machine restarted_hub""".split()
 
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK, parallel=9))

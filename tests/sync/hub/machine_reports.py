@@ -114,6 +114,34 @@ def changes(site):
     Sender(Member(site, "alone")).expect("no-hub")
 
 
+def dead_machine(site):
+    hub = start_hub(site)
+    first = joined(site, hub)
+    first.member.start()
+    eventually("the site connects", lambda: view(hub)["connected"])
+
+    def unreachable():
+        return [machine["machine"] for machine in view(hub)["machines"] if machine["unreachable"]]
+
+    first.expect("sent")
+    require("a connected machine is healthy", verdict(hub) == 0 and not unreachable())
+    first.member.kill()
+    eventually("its death fails the command", lambda: verdict(hub) == 1 and unreachable() == ["first"])
+    text = hub.command("doctor", "--site", "shop").stdout
+    require(f"its state is unknown: {text}", "state is unknown" in text and "no problem" not in text)
+    eventually("a new report is evidence", lambda: first.reboot().run() == "sent" and verdict(hub) == 0)
+
+
+def cause_first(site):
+    hub = start_hub(site)
+    joined(site, hub).expect("sent", finding("follows"), {**finding("explains", "warning"), "is-cause": True})
+    require("programs get the worst first", causes(hub) == {"first": ["follows", "explains"]})
+    for words in ("doctor", "--site", "shop"), ("status",):
+        eventually(f"{words} has both", lambda words=words: "explains" in hub.command(*words).stdout)
+        text = hub.command(*words).stdout
+        require(f"the cause comes first: {text}", text.index("explains") < text.index("follows"))
+
+
 def stored_records(hub):
     """Reads a copy, because the server locks its database."""
     copy = hub.directory.with_name("copy")
@@ -338,4 +366,4 @@ def traffic(site):
 if __name__ == "__main__":
     sys.exit(run_all(globals(), sys.argv[2:] or [
         "shared_etcd", "pair_as_hub", "pair_at_site", "etcd_outage", "mixed_hubs", "old_hub", "flood", "changes",
-        "identities", "proxy", "unprivileged", "traffic"]))
+        "dead_machine", "cause_first", "identities", "proxy", "unprivileged", "traffic"]))

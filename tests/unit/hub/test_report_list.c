@@ -157,6 +157,31 @@ static void test_figures_are_no_change_but_words_are(void **state)
 	assert_int_not_equal(digest_of("error 5: timeout"), digest_of("error 5: refused"));
 }
 
+static void set_finding(json_t *entry, const char *alert)
+{
+	json_object_set_new(entry, "findings", json_pack("[{ss}]", "alert", alert));
+}
+
+static void test_a_member_that_its_peer_misses_is_unreachable(void **state)
+{
+	json_t *list = json_array(), *a, *b;
+
+	(void)state;
+	add(list, 'a', 1, NOW_MS);
+	add(list, 'b', 2, NOW_MS + MINUTE_MS);
+	a = json_array_get(list, 0);
+	b = json_array_get(list, 1);
+	assert_false(report_list_is_unreachable(list, a, 0));
+	set_finding(b, "KedgePairAlone");
+	assert_true(report_list_is_unreachable(list, a, 0));
+	assert_false(report_list_is_unreachable(list, b, 0));
+	set_finding(a, "KedgeServerDown");
+	assert_false(report_list_is_unreachable(list, a, NOW_MS + 1));
+	add(list, 'a', 1, NOW_MS + 2 * MINUTE_MS);
+	assert_false(report_list_is_unreachable(list, json_array_get(list, 0), 0));
+	json_decref(list);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -164,6 +189,7 @@ int main(void)
 		cmocka_unit_test(test_replacements_never_displace_the_other_member),
 		cmocka_unit_test(test_a_clone_does_not_keep_hiding_its_original),
 		cmocka_unit_test(test_members_with_one_id_are_two_machines),
+		cmocka_unit_test(test_a_member_that_its_peer_misses_is_unreachable),
 		cmocka_unit_test(test_malformed_reports_are_refused),
 		cmocka_unit_test(test_an_oversized_report_is_refused),
 		cmocka_unit_test(test_the_hub_cleans_what_a_site_sends),
