@@ -52,13 +52,25 @@ hub_view() {
 			if .alert == "" then .condition else .alert end] | join(" ")'
 }
 
-# Appends a line "SECONDS STATE VIEW ALERT..." every five seconds, until the calling shell ends or calls the next function.
+observe_application() { echo "$1" >"$work/application"; } # ADDRESS:PORT : a client asks it from now on
+client_view() {
+	if [ ! -s "$work/application" ]; then
+		echo no-client
+	elif serves "$(<"$work/application")" >/dev/null; then
+		echo answers
+	else
+		echo no-answer
+	fi
+}
+
+# Appends a line "SECONDS CLIENT STATE VIEW ALERT..." every five seconds, until the calling shell ends or judges them.
 start_observer() {
 	local scenario=$BASHPID
 	: >"$work/observed"
+	: >"$work/application"
 	touch "$work/observing"
 	while alive "$scenario" && [ -e "$work/observing" ]; do
-		echo "$SECONDS $(shop_state) $(hub_view || echo no-hub)" >>"$work/observed"
+		echo "$SECONDS $(client_view) $(shop_state) $(hub_view || echo no-hub)" >>"$work/observed"
 		sleep 5
 	done >/dev/null 2>&1 &
 	observer=$!
@@ -74,4 +86,4 @@ judge_observations() {
 
 observed_count() { wc -l <"$work/observed"; }
 # alerts_since COUNT : the alerts that the hub has shown after that many observations.
-alerts_since() { tail -n "+$(($1 + 1))" "$work/observed" | cut -d ' ' -f 4- | xargs -r -n 1 | sort -u; }
+alerts_since() { tail -n "+$(($1 + 1))" "$work/observed" | cut -d ' ' -f 5- | xargs -r -n 1 | sort -u; }

@@ -95,6 +95,36 @@ lose_machine() {
 	verify "$1 has all acknowledged writes" has_all_writes "$1"
 }
 
+stock() { api "$VIRTUAL_IP" /api/v1/namespaces/shop/pods/stock-0 | jq -ern "input | $1"; } # FILTER
+stock_node() { stock 'select(.status.phase == "Running" and .metadata.deletionTimestamp == null) | .spec.nodeName'; }
+# The tutorial's shop limits its hub, so it holds each change of a Node.
+taint_from_twin() { # NODE TAINT
+	retry 120 twin berlin taint node "$@" && retry 60 shows "$1" on "$(leader)" kedge pending list &&
+		on "$(leader)" kedge pending approve --all
+}
+
+lose_stateful_pod() {
+	local node
+	verify "the twin's API server starts" start_twin berlin 6444
+	verify "the hub delivers a StatefulSet" fleet --namespace shop create --validate=false -f - <<-EOT
+		{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: stock}, spec: {selector: {matchLabels: {app: stock}},
+		 template: {metadata: {labels: {app: stock}}, spec: {containers: [{name: stock, image: "nginx:1.27"}]}}}}
+	EOT
+	await "its Pod runs" stock_node && node=$(stock_node) || return
+	verify "$node loses its power" cut_power "$node" || return
+	await "the hub's doctor fails, and calls that machine's state unknown" \
+		ends_with 1 'off or cut off' on hub kedge doctor --site berlin
+	verify "only for that machine" prints "$node" jq -r '.machines[] | select(.unreachable) | .machine' \
+		<<<"$(on hub kedge doctor --site berlin --output json)"
+	verify "Kubernetes has not replaced the Pod" prints "$node" stock 'select(.metadata.deletionTimestamp) | .spec.nodeName'
+	verify "the operator taints the Node" taint_from_twin "$node" node.kubernetes.io/out-of-service=:NoExecute
+	await "the Pod moves" prints "$(other "$node")" stock_node
+	verify "$node boots" boot "$node" || return
+	await "the hub names the forgotten taint" shows 'taint out-of-service' on hub sh -c 'kedge doctor --site berlin; true'
+	verify "the operator removes it" taint_from_twin "$node" node.kubernetes.io/out-of-service-
+	await "the shop recovers" is_whole
+}
+
 lose_both() {
 	local name
 	verify "both machines lose their power" cut_power first second || return
@@ -110,7 +140,9 @@ lose_both() {
 # shellcheck source=tests/shop/scenarios/tutorial.sh
 . "$here/scenarios/tutorial.sh" || return
 verify "a client writes at the virtual IP" start_client || return
+observe_application "$APPLICATION"
 harmless_faults && hub_outage || return
 for _ in $(seq "${ROUNDS:-1}"); do lose_machine first && lose_machine second || return; done
+lose_stateful_pod || return
 lose_both
 say "measured: the client made $(wc -l <"$work/acknowledged") acknowledged writes"
