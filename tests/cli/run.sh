@@ -396,7 +396,7 @@ ok "--output takes its value as the other flags do" says '^{"hub":"hub.example.c
 join --hub hub.example.com --data-dir "$work/site"
 ok "an address needs a port" says 'host:port' "$work/second"
 join --hub hub.example.com:2390 --data-dir "$work/hub2"
-ok "only a site has a hub" says 'has not joined a hub' "$work/second"
+ok "only a site has a hub" says 'is itself a hub' "$work/second"
 join "$(cat "$work/token")" --data-dir "$work/thief"
 ok "a token serves one site" [ $? = 1 ]
 ok "and the second is told" says 'was already used' "$work/second"
