@@ -252,15 +252,29 @@ static bool waits_for_image(const json_t *statuses)
 	return false;
 }
 
-/* A workload with a ready Pod is left out, because an update that cannot start leaves it serving. */
-static void judge_missing_images(const struct workload_facts *facts, struct findings *findings)
+/* Returns what the Pod's Node fails to do, or NULL.  The application's own faults do not count. */
+static const char *start_failure(const json_t *pod)
 {
-	struct finding kind = *VERDICT(PODS_CANNOT_RUN, SUBJECT, GRACE_BOOT_S,
-				       "check the registry, the image's name and the pull Secret, "
-				       "or import the image. A kubelet deletes images when its "
-				       "disk is full");
+	if (waits_for_image(object_json_at(pod, "status.initContainerStatuses")) ||
+	    waits_for_image(object_json_at(pod, "status.containerStatuses")))
+		return "cannot get an image";
+	if (object_json_is(object_json_condition(pod, "PodReadyToStartContainers"), "status",
+			   "False") &&
+	    !object_json_at(pod, "metadata.deletionTimestamp"))
+		return "is still waiting for an image, a volume or the network";
+	return NULL;
+}
+
+/* A workload with a ready Pod is left out, because an update that cannot start leaves it serving. */
+static void judge_starts(const struct workload_facts *facts, struct findings *findings)
+{
+	struct finding kind =
+		*VERDICT(PODS_CANNOT_RUN, SUBJECT, GRACE_BOOT_S,
+			 "`kubectl describe pod` shows the cause. Check the registry and the pull "
+			 "Secret, because a kubelet deletes images when its disk is full");
 	char example[NAME_BYTES] = "an unlisted workload";
 	json_t *seen = json_object(), *pod;
+	const char *failure = NULL;
 	struct workload workload;
 	size_t i, count = 0;
 
@@ -273,25 +287,25 @@ static void judge_missing_images(const struct workload_facts *facts, struct find
 	json_array_foreach(facts->pods, i, pod)
 	{
 		if (!find_workload(pod, &workload) || json_object_get(seen, workload.label) ||
-		    !(waits_for_image(object_json_at(pod, "status.initContainerStatuses")) ||
-		      waits_for_image(object_json_at(pod, "status.containerStatuses"))))
+		    !start_failure(pod))
 			continue;
 		json_object_set(seen, workload.label, json_true());
-		count++;
 		if (may_name(facts, pod, &workload))
 			memcpy(example, workload.label, sizeof(example));
+		if (!count++ || may_name(facts, pod, &workload))
+			failure = start_failure(pod);
 	}
 	kind.level = FINDING_WARNING;
 	if (count)
-		findings_report(findings, &kind,
-				"%s has no ready Pod, because its Node cannot get an image%s",
-				example, count > 1 ? ". Other workloads are affected too" : "");
+		findings_report(findings, &kind, "%s has no ready Pod, because its Node %s%s",
+				example, failure,
+				count > 1 ? ". Other workloads are affected too" : "");
 	json_decref(seen);
 }
 
 void workloads_judge(const struct workload_facts *facts, struct findings *findings)
 {
-	judge_missing_images(facts, findings);
+	judge_starts(facts, findings);
 	if (json_array_size(facts->nodes) > 1)
 		judge_failover(facts, findings);
 }

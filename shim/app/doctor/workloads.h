@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* workloads.h - names the workloads that lack an image, or could not move to another node.
+/* workloads.h - names the workloads that cannot start, or could not move to another node.
  *
  * Pure.  Limits: WORKLOAD_NOTES_MAX workloads are named, and the others are counted. */
 #ifndef SHIM_APP_DOCTOR_WORKLOADS_H

@@ -73,6 +73,6 @@ verify "somebody frees space until kedge's own alert ends" on_both rm /srv/logs
 sleep $NO_ANSWER_S
 verify "the hub names the taint" hub_names 'disk-pressure.*KedgePodsCannotRun'
 verify "more space is freed" on_both rm /srv/data
-await "the hub names the lost image" hub_names 'Deployment shop/web .*cannot get an image'
+await "the hub names the lost image" hub_names 'has no ready Pod.*image'
 verify "the registry returns" registry up
 PATIENCE_S=600 await "the shop recovers" is_quiet

@@ -244,6 +244,7 @@ static void a_tainted_node_takes_no_pods(void **state)
 	"'name': 'web'}]}, 'status': {" status "}}"
 #define WAITS(owner, reason) \
 	WITH_STATUS(owner, "'containerStatuses': [{'state': {'waiting': {'reason': '" reason "'}}}]")
+#define NO_SANDBOX "'conditions': [{'type': 'PodReadyToStartContainers', 'status': 'False'}]"
 #define SERVES WITH_STATUS("StatefulSet", "'conditions': [{'type': 'Ready', 'status': 'True'}]")
 
 static void a_workload_that_is_down_for_lack_of_its_image_is_reported(void **state)
@@ -259,6 +260,9 @@ static void a_workload_that_is_down_for_lack_of_its_image_is_reported(void **sta
 		 "unlisted"},
 		{"[" WAITS("StatefulSet", "ErrImagePull") ", " SERVES "]", false, "", ""},
 		{"[" WAITS("StatefulSet", "ContainerCreating") "]", false, "", ""},
+		{"[" WITH_STATUS("StatefulSet", NO_SANDBOX) "]", false, "PodsCannotRun/115 ",
+		 "waiting"},
+		{"[" WAITS("StatefulSet", "CrashLoopBackOff") "]", false, "", ""},
 		{"[" WAITS("DaemonSet", "ErrImagePull") "]", false, "", ""},
 	};
 	struct findings findings = {0};
