@@ -162,7 +162,10 @@ static void warn_if_not_served(const struct location_flags *flags, const struct 
 /* A command would otherwise take the files that it cannot see for missing ones. */
 static int check_data_dir(const struct location_flags *flags, const struct location *location)
 {
-	if (!access(location->data_dir, R_OK | X_OK) || errno != EACCES) {
+	char inside[PATH_MAX + 2];
+
+	snprintf(inside, sizeof(inside), "%s/.", location->data_dir); /* A file gives ENOTDIR. */
+	if (!access(inside, R_OK | X_OK) || errno != EACCES) {
 		warn_if_not_served(flags, location);
 		return EXIT_OK;
 	}
