@@ -130,6 +130,7 @@ COMMANDS = {
         (None, "setup hub --address nonsense"),
         (None, "setup k3s --dry-run"),
         (None, "setup k3s nonsense"),
+        (None, "setup kubeadm --dry-run"),
         (None, "setup remove"),
         (None, "image prepare --discard-data --dry-run"),
         (None, "image prepare"),

@@ -24,8 +24,9 @@ MENTION = re.compile(r"\b(from|that|another|during|before|by|because|as|which|to
 NEEDS_ONE_OF = {"join": ("", "--hub"), "pending approve": ("", "--all"), "pending reject": ("", "--all"),
                 "pair set": ("--witness", "--policy", "--address", "--peer-address"),
                 "import": ("", "--endpoints"), "export": ("", "--endpoints")}
-# Flags of etcd, etcdctl, kube-apiserver, kubectl, systemctl and unzstd.
-FOREIGN_FLAGS = {"--etcd-prefix", "--etcd-servers", "--no-password", "--keys-only", "--cascade", "--long", "--now"}
+# Flags of etcd, etcdctl, kube-apiserver, kubectl, kubeadm, systemctl and unzstd.
+FOREIGN_FLAGS = {"--etcd-prefix", "--etcd-servers", "--no-password", "--keys-only", "--cascade", "--long", "--now",
+                 "--control-plane", "--apiserver-advertise-address", "--config", "--upload-certs"}
 # Each of these must be reported.
 PLANTED = ["Run `kedge snapshot restore`.", "then run kedge fleet reset", "`kedge pending approve`",
            "`kedge status --sight X`",

@@ -97,6 +97,9 @@ lose_machine() {
 
 stock() { api "$VIRTUAL_IP" /api/v1/namespaces/shop/pods/stock-0 | jq -ern "input | $1"; } # FILTER
 stock_node() { stock 'select(.status.phase == "Running" and .metadata.deletionTimestamp == null) | .spec.nodeName'; }
+unreachable_machines() {
+	{ on hub kedge doctor --site berlin --output json || true; } | jq -r '.machines[] | select(.unreachable) | .machine'
+}
 # The tutorial's shop limits its hub, so it holds each change of a Node.
 taint_from_twin() { # NODE TAINT
 	retry 120 twin berlin taint node "$@" && retry 60 shows "$1" on "$(leader)" kedge pending list &&
@@ -112,10 +115,8 @@ lose_stateful_pod() {
 	EOT
 	await "its Pod runs" stock_node && node=$(stock_node) || return
 	verify "$node loses its power" cut_power "$node" || return
-	await "the hub's doctor fails, and calls that machine's state unknown" \
-		ends_with 1 'off or cut off' on hub kedge doctor --site berlin
-	verify "only for that machine" prints "$node" jq -r '.machines[] | select(.unreachable) | .machine' \
-		<<<"$(on hub kedge doctor --site berlin --output json)"
+	await "the hub calls the state of only that machine unknown" prints "$node" unreachable_machines
+	verify "its doctor fails" ends_with 1 'off or cut off' on hub kedge doctor --site berlin
 	verify "Kubernetes has not replaced the Pod" prints "$node" stock 'select(.metadata.deletionTimestamp) | .spec.nodeName'
 	verify "the operator taints the Node" taint_from_twin "$node" node.kubernetes.io/out-of-service=:NoExecute
 	await "the Pod moves" prints "$(other "$node")" stock_node
