@@ -12,7 +12,8 @@ from upgrade_consent import KEYS, PUBLISH  # noqa: E402
 
 STATE = "/var/lib/kedge-upgrade"
 PACKAGES = r"""cd /srv; mkdir -p tree/DEBIAN
-for version in $(kedge version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | awk -F . 'NR == 1 { print; print $1 "." $2 ".99" }'); do
+own=$(kedge version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | sed -n 1p)
+for version in $own ${own%.*}.99; do
     printf 'Package: kedge\nVersion: %s\nArchitecture: all\nMaintainer: none\nDescription: none\n' $version \
         >tree/DEBIAN/control
     head -c 1000000 /dev/urandom >tree/filler
@@ -66,7 +67,8 @@ http.server.ThreadingHTTPServer(("127.0.0.1", 8080), Store).serve_forever()
 def attempt(host: Host, fault: str) -> str:
     """Runs the agent without its back-off, and returns its message if the download has failed."""
     host.write("/srv/fault", fault)
-    result = json.loads(host.attempt(f"rm -f {STATE}/state*.json; kedge upgrade run --output json 2>/dev/null")[1])
+    host.attempt(f"""state=$(jq '."retry-s" = 0' {STATE}/state.json) && echo "$state" >{STATE}/state.json""")
+    result = json.loads(host.attempt("kedge upgrade run --output json 2>/dev/null")[1])
     return result["text"] if result["reason"] == "DownloadFailed" else ""
 
 
@@ -89,6 +91,7 @@ def main() -> None:
             check("the download stops at the signed size", not host.sh(f"find {STATE}/apt -size +2M"))
         messages = [attempt(host, "breaks") for _ in range(4)]
         check("a broken link fails an attempt", all("cannot be downloaded" in text for text in messages), messages)
+        check("progress keeps the upgrade from stalling", host.sh(f"jq .delays {STATE}/state.json") == "1\n")
         check("the attempts add up", not attempt(host, "breaks") and len(stored(host)) == 2, stored(host))
     finish()
 

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define DPKG_DIR "/var/lib/dpkg"
@@ -317,6 +318,26 @@ static bool fetch(const struct listed_package *package, char why[UPGRADE_TEXT_BY
 				    why);
 }
 
+static off_t downloaded_bytes(const struct listed_package *package)
+{
+	struct stat file;
+
+	return stat(package->incoming, &file) ? 0 : file.st_size;
+}
+
+/* An attempt that gains data resets the back-off, so a weak link does not stall the rollout. */
+static bool advance(struct upgrade_state *state, const struct listed_package *package,
+		    char why[UPGRADE_TEXT_BYTES])
+{
+	const off_t before = downloaded_bytes(package);
+
+	if (fetch(package, why))
+		return true;
+	if (downloaded_bytes(package) > before && downloaded_bytes(package) < package->file_bytes)
+		state->delays = 0;
+	return false;
+}
+
 bool packages_check(const char *version, char why[UPGRADE_TEXT_BYTES])
 {
 	return update_index(why) && look_up(&(struct listed_package){.version = version}, why);
@@ -341,8 +362,8 @@ bool packages_download(struct upgrade_state *state, const char *target, int64_t 
 	if (!check_space(UPGRADE_DIR, bytes + 2 * database_bytes, why))
 		upgrade_prune_snapshots(state->from);
 	if (!check_space("/usr/bin", bytes, why) ||
-	    !check_space(UPGRADE_DIR, bytes + 2 * database_bytes, why) || !fetch(&old, why) ||
-	    !fetch(&new, why))
+	    !check_space(UPGRADE_DIR, bytes + 2 * database_bytes, why) ||
+	    !advance(state, &old, why) || !advance(state, &new, why))
 		return false;
 	reserve(old.bytes);
 	if (!upgrade_spawn(&child, WORDS("sync", "-f", PACKAGES_DIR)))
