@@ -12,6 +12,7 @@
 #include <string.h>
 
 #define SUBJECT "pod network"
+#define BRIDGE "cni0"
 #define BROKEN(remedy) VERDICT(POD_NETWORK_BROKEN, SUBJECT, GRACE_BOOT_S, remedy)
 #define RESTART_FLANNEL "run `systemctl restart k3s`, or restart flannel's Pod if it has one"
 
@@ -99,6 +100,14 @@ void pod_network_check(const json_t *own, const json_t *nodes, struct findings *
 	size_t others = 0, probed = 0;
 	const bool has_tunnel = find_end(own, &here);
 
+	/* The bridge exists only after the first Pod has started. */
+	if (has_tunnel && if_nametoindex(BRIDGE) && lacks_route(here.address)) {
+		findings_report(
+			findings, BROKEN("run `ip link set " BRIDGE " up`, or reboot the machine"),
+			"the Pods on this machine are unreachable, because their bridge " BRIDGE
+			" is down or has lost its address");
+		return;
+	}
 	for (size_t i = 0; i < json_array_size(nodes) && probed < POD_NETWORK_NODES_MAX; i++) {
 		const json_t *node = json_array_get(nodes, i);
 

@@ -264,7 +264,7 @@ static const struct node_obstacle *obstacle_of(const json_t *node)
 	static const struct node_obstacle not_ready = {NULL, "is not ready", SEE_NODES};
 	static const struct node_obstacle tainted[] = {
 		{TAINT "disk-pressure", "has the taint disk-pressure",
-		 "free more than 15% of the disk's space and inodes, but keep the images. The "
+		 "free more than 15% of the disk's space and inodes. The "
 		 "kubelet then needs five minutes"},
 		{TAINT "memory-pressure", "has the taint memory-pressure",
 		 "find out what uses the memory of this machine"},

@@ -64,6 +64,10 @@ static void each_break_of_the_tunnel_is_named(void **state)
 	    "sh -ec '" TUNNEL("2", "1") "'; ip route add " ROUTE);
 	run("for try in $(seq 100); do ip link show lan1 | grep -q 'state UP' || sleep 0.1; done");
 	expect(FINDING_OK, "has passed");
+	run("ip link add cni0 type bridge; ip address add 10.42.1.1/24 dev cni0");
+	expect(FINDING_WRONG, "bridge");
+	run("ip link set cni0 up");
+	expect(FINDING_OK, "has passed");
 	run("echo 0 >/proc/sys/net/ipv4/ip_forward");
 	expect(FINDING_WRONG, "does not forward");
 	run("echo 1 >/proc/sys/net/ipv4/ip_forward;" THERE "ip link delete flannel.1");
