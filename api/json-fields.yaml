@@ -335,6 +335,7 @@ outputs:
       doctor-site:
         site: The name of the site
         joined, connected: Whether the site has used its token, and whether it has a sync connection to any hub
+        paused: True if sync with the site is paused at the hub
         complete: False if the hub cannot read its etcd, so that reports may be missing or old
         problems: The current [problems](#problems) of the site
         machines: The latest report of each machine, with the following fields

@@ -34,7 +34,8 @@ static void print_finding(const json_t *finding)
 					    [SEVERITY_INFO] = "note",
 					    [SEVERITY_NONE] = "ok"};
 	const char *alert = machine_report_text(finding, "alert");
-	const char *subject = machine_report_text(finding, "subject");
+	const char *machine = machine_report_text(finding, "machine");
+	const char *subject = machine[0] ? machine : machine_report_text(finding, "subject");
 	const char *remedy = machine_report_text(finding, "do");
 
 	plain_line(stdout, "%-7s  %s%s%s%s%s%s", marks[severity_of(finding)], subject,
@@ -44,7 +45,8 @@ static void print_finding(const json_t *finding)
 		plain_line(stdout, "    fix  %s", remedy);
 }
 
-/* The problems of a site include those of its machines, which have their own sections. */
+/* The problems of a site include those of its machines, which have their own sections.  A cause
+ * appears at the top too. */
 static void print_findings(const json_t *findings)
 {
 	for (int is_cause = 1; is_cause >= 0; is_cause--)
@@ -52,7 +54,7 @@ static void print_findings(const json_t *findings)
 			const json_t *finding = json_array_get(findings, i);
 
 			if (problem_is_cause(finding) == is_cause &&
-			    !json_object_get(finding, "machine"))
+			    (is_cause || !json_object_get(finding, "machine")))
 				print_finding(finding);
 		}
 }
@@ -112,6 +114,8 @@ static const char *connection_of(const json_t *site)
 {
 	if (!is_set(site, "joined"))
 		return "has not joined with its token yet";
+	if (is_set(site, "paused"))
+		return "is paused";
 	return is_set(site, "connected") ? "is connected" : "is disconnected";
 }
 

@@ -16,6 +16,7 @@ static void put_site(struct out *out, const struct sync_hub *hub, const struct e
 	out_format(out, "site", "%s", listed->name);
 	out_truth(out, "joined", listed->state == SITE_JOINED);
 	out_truth(out, "connected", site && (site->is_linked || site->is_linked_elsewhere));
+	out_truth(out, "paused", site && !strcmp(fleet_status_of(site), "paused"));
 	if (site)
 		site_problems_put(hub->fleet, site, "problems", out);
 	else

@@ -282,6 +282,7 @@ def paused_site(site, store):
     expect("in sync")
     world.hub.command("pause", "--site", "shop")
     expect("paused")
+    require("so does the doctor", "is paused" in world.hub.command("doctor", "--site", "shop").stdout)
     world.shop.stop()
     world.hub.command("resume", "--site", "shop")
     expect("disconnected")
