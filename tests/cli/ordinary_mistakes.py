@@ -9,7 +9,8 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import Skipped, eventually, require  # noqa: E402
-from machines import PREFIX, TWIN, alerts, becomes_healthy, encode, hub_and_site, run_all, start_hub, status  # noqa: E402
+from machines import (PREFIX, TWIN, alerts, becomes_healthy, encode, hub_and_site, run_all,  # noqa: E402
+                      start_hub, status)
 from restore import STOPPED, refuses, replicate  # noqa: E402
 
 
@@ -74,7 +75,8 @@ def pair_leaves(site):
         member.must("leave", STOPPED)
     site.start()
     becomes_healthy(a, b)
-    require("the pair keeps its objects, and is no site", PREFIX + "stays" in b.keys() and status(a).get("role") != "site")
+    require("the pair keeps its objects, and is no site",
+            PREFIX + "stays" in b.keys() and status(a).get("role") != "site")
 
 
 def changed_prefix(site, old, new):

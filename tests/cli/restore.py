@@ -293,7 +293,8 @@ def lost_identity(site, role):
     new = Member(site, "new")
     new.flags = ["--sync-listen", site.new_address()] if role == "hub" else []
     notes = new.ask("snapshot", "restore", save(old))["notes"]
-    require(f"the restore names the directory: {notes}", ("`pair`" if role == "pair" else "`sync`") in json.dumps(notes))
+    require(f"the restore names the directory: {notes}",
+            ("`pair`" if role == "pair" else "`sync`") in json.dumps(notes))
     for _ in range(2):
         new.start()
         require("the server reports it", lacks_identity(new) and new.command("status", "--check").returncode == 1)
