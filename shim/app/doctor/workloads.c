@@ -252,16 +252,22 @@ static bool waits_for_image(const json_t *statuses)
 	return false;
 }
 
-/* Returns what the Pod's Node fails to do, or NULL.  The application's own faults do not count. */
+/* Returns why the Pod does not start, or NULL.  The application's own faults do not count.  The
+ * cases leave no gap, so the finding lasts while a Pod passes from one to the next. */
 static const char *start_failure(const json_t *pod)
 {
+	const json_t *sandbox = object_json_condition(pod, "PodReadyToStartContainers");
+
 	if (waits_for_image(object_json_at(pod, "status.initContainerStatuses")) ||
 	    waits_for_image(object_json_at(pod, "status.containerStatuses")))
-		return "cannot get an image";
-	if (object_json_is(object_json_condition(pod, "PodReadyToStartContainers"), "status",
-			   "False") &&
-	    !object_json_at(pod, "metadata.deletionTimestamp"))
-		return "is still waiting for an image, a volume or the network";
+		return "its Node cannot get an image";
+	if (object_json_at(pod, "metadata.deletionTimestamp"))
+		return NULL;
+	if (object_json_is(object_json_condition(pod, "PodScheduled"), "status", "False"))
+		return "no Node accepts it";
+	if (sandbox ? object_json_is(sandbox, "status", "False")
+		    : object_json_is(pod, "status.phase", "Pending"))
+		return "its Node is still waiting for an image, a volume or the network";
 	return NULL;
 }
 
@@ -297,9 +303,8 @@ static void judge_starts(const struct workload_facts *facts, struct findings *fi
 	}
 	kind.level = FINDING_WARNING;
 	if (count)
-		findings_report(findings, &kind, "%s has no ready Pod, because its Node %s%s",
-				example, failure,
-				count > 1 ? ". Other workloads are affected too" : "");
+		findings_report(findings, &kind, "%s has no ready Pod, because %s%s", example,
+				failure, count > 1 ? ". Other workloads are affected too" : "");
 	json_decref(seen);
 }
 

@@ -245,6 +245,7 @@ static void a_tainted_node_takes_no_pods(void **state)
 #define WAITS(owner, reason) \
 	WITH_STATUS(owner, "'containerStatuses': [{'state': {'waiting': {'reason': '" reason "'}}}]")
 #define NO_SANDBOX "'conditions': [{'type': 'PodReadyToStartContainers', 'status': 'False'}]"
+#define NO_NODE "'conditions': [{'type': 'PodScheduled', 'status': 'False'}]"
 #define SERVES WITH_STATUS("StatefulSet", "'conditions': [{'type': 'Ready', 'status': 'True'}]")
 
 static void a_workload_that_is_down_for_lack_of_its_image_is_reported(void **state)
@@ -262,6 +263,10 @@ static void a_workload_that_is_down_for_lack_of_its_image_is_reported(void **sta
 		{"[" WAITS("StatefulSet", "ContainerCreating") "]", false, "", ""},
 		{"[" WITH_STATUS("StatefulSet", NO_SANDBOX) "]", false, "PodsCannotRun/115 ",
 		 "waiting"},
+		{"[" WITH_STATUS("StatefulSet", NO_NODE) "]", false, "PodsCannotRun/115 ",
+		 "accepts"},
+		{"[" WITH_STATUS("StatefulSet", "'phase': 'Pending'") "]", false,
+		 "PodsCannotRun/115 ", ""},
 		{"[" WAITS("StatefulSet", "CrashLoopBackOff") "]", false, "", ""},
 		{"[" WAITS("DaemonSet", "ErrImagePull") "]", false, "", ""},
 	};
