@@ -27,9 +27,10 @@ static void a_site_reports_at_once_that_it_begins_or_ceases_to_hold_changes(void
 	} ticks[] = {{0, 1}, {0, 1}, {1, 2}, {2, 2}, {0, 3}, {0, 3}};
 	static struct links links;
 	static struct engine engine;
-	static struct sync_daemon daemon = {.links = &links};
+	static char data_dir[] = "/nonexistent";
+	static struct sync_daemon daemon = {.links = &links, .data_dir = data_dir};
 	static struct sync_site site = {.engine = &engine};
-	static struct daemon_site entry = {.site = &site};
+	static struct daemon_site entry = {.site = &site, .daemon = &daemon};
 	static struct hub_etcd etcd;
 	struct fleet fleet = {.daemon = &daemon, .etcd = &etcd};
 
