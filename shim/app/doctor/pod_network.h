@@ -2,8 +2,8 @@
 /* pod_network.h - checks that traffic passes between this machine's Pods and those of other Nodes.
  *
  * It knows flannel's VXLAN, the default of k3s.  An ARP request travels through that tunnel like a
- * Pod's packet, and the other machine's kernel answers it.  A firewall can therefore block the probe
- * only by blocking the tunnel.
+ * Pod's packet, and the other machine's kernel answers it.  A firewall can therefore block the
+ * probe only by blocking the tunnel.
  * Threads: any.  Limits: POD_NETWORK_NODES_MAX other Nodes are probed. */
 #ifndef SHIM_APP_DOCTOR_POD_NETWORK_H
 #define SHIM_APP_DOCTOR_POD_NETWORK_H

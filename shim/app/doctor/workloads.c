@@ -271,7 +271,7 @@ static const char *start_failure(const json_t *pod)
 	return NULL;
 }
 
-/* A workload with a ready Pod is left out, because an update that cannot start leaves it serving. */
+/* A workload with a ready Pod is left out: it still serves, even if its update cannot start. */
 static void judge_starts(const struct workload_facts *facts, struct findings *findings)
 {
 	struct finding kind =

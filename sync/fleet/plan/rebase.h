@@ -24,7 +24,7 @@ struct rebase {
 	const struct receipt *receipt;
 	struct trail trail;
 	int64_t shared; /* the last release that the site shares with the hub */
-	/* The site's objects are those of that release, or of a run that has been matched so far. */
+	/* The site's objects are those of that release, or of a run that is already matched. */
 	bool has_earlier_content;
 	bool skips_hooks;
 

@@ -243,7 +243,8 @@ static void a_tainted_node_takes_no_pods(void **state)
 	"{'metadata': {'namespace': 'shop', 'ownerReferences': [{'kind': '" owner "', " \
 	"'name': 'web'}]}, 'status': {" status "}}"
 #define WAITS(owner, reason) \
-	WITH_STATUS(owner, "'containerStatuses': [{'state': {'waiting': {'reason': '" reason "'}}}]")
+	WITH_STATUS(owner, \
+		    "'containerStatuses': [{'state': {'waiting': {'reason': '" reason "'}}}]")
 #define NO_SANDBOX "'conditions': [{'type': 'PodReadyToStartContainers', 'status': 'False'}]"
 #define NO_NODE "'conditions': [{'type': 'PodScheduled', 'status': 'False'}]"
 #define SERVES WITH_STATUS("StatefulSet", "'conditions': [{'type': 'Ready', 'status': 'True'}]")
