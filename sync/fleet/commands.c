@@ -240,7 +240,7 @@ json_t *fleet_report_site(struct fleet_controller *controller, const char *name,
 	placement = slot->placement;
 	is_selected = slot->stage != PLACEMENT_NO_STAGE;
 	if (is_selected)
-		control_describe(slot, message);
+		control_describe(controller, slot, message);
 	else if (slot->receipt.request == REQUEST_REMOVE)
 		message_set(message, "The objects are removed when the site answers");
 	report = json_pack(

@@ -200,7 +200,8 @@ enum object_health_state control_health_of(const struct site_slot *slot);
 bool control_needs_refresh(const struct site_slot *slot);
 /* Updates the state of each slot, and the counts of each stage. */
 void control_count(struct fleet_controller *controller, struct tracked_placement *placement);
-void control_describe(const struct site_slot *slot, char ret_message[FLEET_MESSAGE_BYTES]);
+void control_describe(const struct fleet_controller *controller, const struct site_slot *slot,
+		      char ret_message[FLEET_MESSAGE_BYTES]);
 
 /* --- control_prepare.c, control_deliver.c: deliveries ----------------------------------------- */
 
@@ -217,8 +218,6 @@ bool control_accepts_secrets(struct fleet_controller *controller, struct workspa
 /* Finds out, without writing, whether the current revision could be delivered. */
 void control_rehearse(struct fleet_controller *controller, struct site_slot *slot,
 		      const struct site_view *view);
-/* false: the site needs no delivery.  Its window does not matter here. */
-bool control_find_target(const struct site_slot *slot, struct rollout_target *ret_target);
 /* Returns whether it wrote to a twin. */
 bool control_deliver(struct fleet_controller *controller, struct tracked_placement *placement);
 

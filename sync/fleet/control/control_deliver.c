@@ -9,7 +9,7 @@
 #include "sync/fleet/control/control_rebase.h"
 #include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/control/control_room.h"
-#include "sync/fleet/control/control_stability.h"
+#include "sync/fleet/control/control_step.h"
 #include "sync/fleet/control/control_upgrade.h"
 #include "sync/fleet/control/control_window.h"
 #include "sync/fleet/mistakes.h"
@@ -18,8 +18,6 @@
 
 #define BATCH_BYTES_MAX (16 * 1024 * 1024) /* of memory for the plans of one batch */
 #define WAIT_MS 2000			   /* for a site that is deleting an object */
-
-enum slot_action { ACTION_NONE, ACTION_ASK, ACTION_WRITE, ACTION_RECORD };
 
 struct delivery_batch {
 	struct fleet_controller *controller;
@@ -36,178 +34,39 @@ struct delivery_batch {
 
 /* --- choosing --------------------------------------------------------------------------------- */
 
-static bool is_skipped(const struct site_slot *slot, const char *revision)
+static bool take_room(struct stage_room *room, const struct site_slot *slot,
+		      const struct delivery_step *step)
 {
-	return revision[0] && !strcmp(slot->skipped.name, revision) &&
-	       !strcmp(slot->skipped.live, slot->placement->live);
-}
+	int64_t *places = step->action == STEP_ASK ? room->asks : room->writes;
 
-bool control_find_target(const struct site_slot *slot, struct rollout_target *ret_target)
-{
-	const struct tracked_placement *placement = slot->placement;
-	const struct receipt *receipt = &slot->receipt;
-	bool is_removal = receipt->request == REQUEST_REMOVE;
-
-	*ret_target =
-		(struct rollout_target){is_removal ? "" : receipt->applying, receipt->sequence};
-	if (control_needs_recovery(slot))
-		return false;
-	if (receipt->applying[0])
+	if (!step->takes_turn || slot->stage == PLACEMENT_NO_STAGE)
 		return true;
-	if (slot->stage == PLACEMENT_NO_STAGE)
-		return is_removal || (fleet_mistake(PRUNE_UNSELECTED) && receipt->revision[0]);
-	if (placement->spec.is_paused || !placement->rollout.current[0])
+	if (places[slot->stage] <= 0)
 		return false;
-	if (control_must_roll_back(slot)) {
-		ret_target->revision = slot->rollback.revision;
-		return true;
-	}
-	if (hook_log_is_awaited(&placement->rollout.hooks, receipt) &&
-	    receipt->request != REQUEST_RESET)
-		return false;
-	*ret_target = rollout_target_of(&placement->rollout, (size_t)slot->stage, receipt);
-	if (is_skipped(slot, ret_target->revision) ||
-	    (control_has_rejected(slot) && placement->situation.is_withdrawn))
-		*ret_target = (struct rollout_target){receipt->revision, receipt->sequence};
-	if (control_recovery_withholds(slot, *ret_target))
-		return false;
-	if (strcmp(ret_target->revision, receipt->revision) != 0 ||
-	    control_may_deliver_fields(slot) ||
-	    hook_log_is_ahead(&placement->rollout.hooks, receipt, ret_target->sequence))
-		return true;
-	/* New values would restart the deadline of a failed site, and so end a halt. */
-	return control_needs_refresh(slot) &&
-	       (slot->state != DELIVERY_FAILED || receipt->request == REQUEST_RESET);
-}
-
-static bool needs_delivery(const struct fleet_controller *controller, const struct site_slot *slot)
-{
-	struct rollout_target target;
-
-	return control_find_target(slot, &target) &&
-	       control_window_for(slot, target, controller->now_ms) == WINDOW_OPEN &&
-	       (control_must_roll_back(slot) || !control_awaits_images(slot, target.revision));
-}
-
-/* Whether a site that waits for its window has yet to begin the download of images. */
-static bool needs_early_download(const struct fleet_controller *controller,
-				 const struct site_slot *slot)
-{
-	struct rollout_target target;
-
-	return slot->placement->spec.images.helper && slot->site->window.text &&
-	       control_find_target(slot, &target) &&
-	       control_window_for(slot, target, controller->now_ms) == WINDOW_CLOSED &&
-	       slot->downloaded != target.sequence + slot->fields &&
-	       strcmp(slot->receipt.images.download, target.revision) != 0;
-}
-
-static bool needs_holders(const struct fleet_controller *controller, const struct site_slot *slot)
-{
-	return (slot->images.needs_write || needs_early_download(controller, slot)) &&
-	       slot->stage != PLACEMENT_NO_STAGE && !slot->placement->spec.is_paused;
-}
-
-/* Returns whether the notes differ from those in the slot's receipt, and must be stored. */
-static bool take_notes(const struct fleet_controller *controller, const struct site_slot *slot,
-		       struct receipt_notes *ret_notes)
-{
-	bool has_news;
-
-	*ret_notes = slot->receipt.notes;
-	if (slot->stage == PLACEMENT_NO_STAGE || slot->site->is_disconnected ||
-	    (slot->all_marks & MARK_STALE))
-		return false;
-	has_news = control_note_stability(slot, ret_notes);
-	has_news |= control_note_arrival(slot, controller->now_ms, ret_notes);
-	if (slot->placement->spec.rolls_back && !control_is_soaking(slot, controller->now_ms))
-		has_news |= control_note_good(slot, controller->now_ms, ret_notes);
-	return has_news;
-}
-
-static bool take_room(int64_t *room, const struct site_slot *slot)
-{
-	if (slot->stage == PLACEMENT_NO_STAGE)
-		return true;
-	if (room[slot->stage] <= 0)
-		return false;
-	room[slot->stage]--;
+	places[slot->stage]--;
 	return true;
-}
-
-/* A request for removal ends when the site is selected again.  Otherwise a later change of a
- * selector would uninstall.  A question carries the cancellation. */
-static bool cancels_removal(const struct site_slot *slot)
-{
-	return slot->receipt.request == REQUEST_REMOVE && !slot->receipt.applying[0] &&
-	       slot->stage != PLACEMENT_NO_STAGE;
-}
-
-static enum slot_action wanted_action(const struct fleet_controller *controller,
-				      const struct site_slot *slot)
-{
-	const struct receipt *receipt = &slot->receipt;
-	struct receipt_notes notes;
-
-	if (!control_is_due(controller, slot->retry_ms) || slot->site->has_partial_twin)
-		return ACTION_NONE;
-	if (cancels_removal(slot) || control_must_offer_fields(slot))
-		return ACTION_ASK;
-	if (!receipt->applying[0] && !control_needs_recovery(slot) &&
-	    (slot->jobs.has_success || control_upgrade_needs_record(controller, slot) ||
-	     take_notes(controller, slot, &notes)))
-		return ACTION_RECORD;
-	if (slot->blocked || (!needs_delivery(controller, slot) &&
-			      !needs_holders(controller, slot) && !slot->recovery.can_rebase))
-		return ACTION_NONE;
-	/* The site may have a receipt that a restored hub lacks. */
-	if (!receipt->generation && slot->site->is_disconnected)
-		return ACTION_NONE;
-	if (receipt->applying[0] && slot->may_continue && !slot->recovery.can_rebase)
-		return ACTION_WRITE;
-	if (!receipt_is_asked(receipt) ||
-	    (receipt->generation == slot->found_answer && !fleet_mistake(FOUND_ANSWER)))
-		return ACTION_ASK;
-	if (!receipt_is_answered(receipt))
-		return fleet_mistake(NO_ANSWER) ? ACTION_WRITE : ACTION_NONE;
-	if (fleet_mistake(OLD_ANSWER))
-		return ACTION_WRITE;
-	if (!receipt_is_fresh(receipt, controller->now_ms))
-		return ACTION_ASK;
-	return slot->site->is_disconnected ? ACTION_NONE : ACTION_WRITE;
-}
-
-static bool has_room(const struct fleet_controller *controller, struct stage_room *room,
-		     const struct site_slot *slot, enum slot_action action)
-{
-	if (action == ACTION_RECORD ||
-	    (action != ACTION_NONE &&
-	     (!needs_delivery(controller, slot) || control_must_roll_back(slot))))
-		return true;
-	if (action == ACTION_ASK)
-		return slot->site->is_disconnected || cancels_removal(slot) ||
-		       slot->receipt.applying[0] || control_must_offer_fields(slot) ||
-		       take_room(room->asks, slot);
-	return action == ACTION_WRITE &&
-	       (slot->receipt.applying[0] || take_room(room->writes, slot));
 }
 
 /* Sites that have answered go first, so that their answers do not become old. */
 static void choose_sites(struct delivery_batch *batch)
 {
 	const struct tracked_placement *placement = batch->placement;
+	struct tracked_site *chosen[STEP_RECORD + 1][CONTROL_BATCH];
+	size_t counts[STEP_RECORD + 1] = {0};
 	struct stage_room room = batch->room;
 
-	for (enum slot_action action = ACTION_RECORD; action != ACTION_NONE; action--)
-		for (size_t i = 0; i < placement->slot_count && batch->view_count < CONTROL_BATCH;
-		     i++) {
-			const struct site_slot *slot = placement->slots[i];
+	for (size_t i = 0; i < placement->slot_count; i++) {
+		const struct site_slot *slot = placement->slots[i];
+		const struct delivery_step step = control_step_of(batch->controller, slot);
 
-			if (wanted_action(batch->controller, slot) == action &&
-			    has_room(batch->controller, &room, slot, action))
-				batch->views[batch->view_count++] =
-					(struct site_view){.site = slot->site};
-		}
+		if (step.action && counts[step.action] < CONTROL_BATCH &&
+		    take_room(&room, slot, &step))
+			chosen[step.action][counts[step.action]++] = slot->site;
+	}
+	for (enum step_action action = STEP_RECORD; action != STEP_NONE; action--)
+		for (size_t i = 0; i < counts[action] && batch->view_count < CONTROL_BATCH; i++)
+			batch->views[batch->view_count++] =
+				(struct site_view){.site = chosen[action][i]};
 }
 
 /* --- planning --------------------------------------------------------------------------------- */
@@ -292,23 +151,22 @@ static void assert_may_begin(const struct site_slot *slot, const char *revision,
 	}
 }
 
-static bool plan_objects(struct fleet_controller *controller, struct workspace *work,
-			 struct site_slot *slot, struct site_delivery *delivery,
+/* The plan is empty, and has the workspace. */
+static bool plan_objects(struct fleet_controller *controller, struct site_slot *slot,
+			 const struct delivery_step *step, struct site_delivery *delivery,
 			 struct site_plan *plan)
 {
-	bool is_early = needs_early_download(controller, slot);
-	bool is_rollback = control_must_roll_back(slot);
-	struct rollout_target target;
+	bool is_early = step->downloads_early, is_rollback = control_must_roll_back(slot);
+	const struct rollout_target target = step->target;
+	struct workspace *work = plan->txn.work;
 	enum image_gate gate;
 
-	*plan = (struct site_plan){.txn = {.work = work}};
 	if (slot->recovery.can_rebase)
 		return control_plan_rebase(controller, work, slot, delivery, plan);
 	/* Invariant 12: a site that is ahead gets no objects. */
 	fleet_assert(!slot->recovery.is_ahead);
-	if (!needs_delivery(controller, slot) && !is_early)
+	if (!step->delivers && !is_early)
 		return control_plan_images(controller, slot, *delivery, plan);
-	control_find_target(slot, &target);
 	assert(!slot->blocked);
 	if (!slot->receipt.applying[0])
 		assert_may_begin(slot, target.revision, controller->now_ms);
@@ -349,7 +207,7 @@ static bool plan_record(struct fleet_controller *controller, struct workspace *w
 	if (control_upgrade_needs_record(controller, slot))
 		return control_plan_upgrade_record(controller, work, slot, delivery, plan);
 	*plan = (struct site_plan){.txn = {.work = work}, .receipt = delivery->receipt};
-	take_notes(controller, slot, &plan->receipt.notes);
+	control_take_notes(controller, slot, &plan->receipt.notes);
 	site_plan_put_receipt(&plan->txn, delivery, &plan->receipt);
 	return true;
 }
@@ -359,29 +217,30 @@ static size_t plan_site(struct delivery_batch *batch, const struct site_view *vi
 {
 	struct fleet_controller *controller = batch->controller;
 	struct site_slot *slot = control_find_slot(view->site, batch->placement);
-	enum slot_action action = slot ? wanted_action(controller, slot) : ACTION_NONE;
+	const struct delivery_step step =
+		slot ? control_step_of(controller, slot) : (struct delivery_step){0};
 	struct workspace *work = &batch->works[batch->count];
+	struct site_plan plan = {.txn = {.work = work}};
 	struct site_delivery delivery;
-	struct site_plan plan;
 	bool is_planned;
 
-	if (!slot || !has_room(batch->controller, &batch->room, slot, action))
+	if (!step.action || !take_room(&batch->room, slot, &step))
 		return 0;
-	assert(batch->count < batch->view_count && action != ACTION_NONE);
+	assert(batch->count < batch->view_count);
 	workspace_init(work);
 	delivery = control_delivery(controller, slot, view);
-	if (cancels_removal(slot))
+	if (step.cancels_removal)
 		delivery.receipt.request = REQUEST_NONE;
-	if (action == ACTION_ASK && control_must_offer_fields(slot))
+	if (step.action == STEP_ASK && control_must_offer_fields(slot))
 		control_offer_fields(slot, &delivery.receipt);
-	if (action == ACTION_RECORD)
+	if (step.action == STEP_RECORD)
 		is_planned = plan_record(controller, work, slot, &delivery, &plan);
-	else if (action == ACTION_ASK)
+	else if (step.action == STEP_ASK)
 		is_planned = plan_question(controller, work, &delivery, &plan);
 	else
-		is_planned = plan_objects(controller, work, slot, &delivery, &plan);
+		is_planned = plan_objects(controller, slot, &step, &delivery, &plan);
 	/* The site's stage holds only while its inputs are unchanged. */
-	if (is_planned && (action == ACTION_WRITE || cancels_removal(slot)) &&
+	if (is_planned && (step.action == STEP_WRITE || step.cancels_removal) &&
 	    !slot->receipt.applying[0] && !fleet_mistake(NO_FENCE)) {
 		control_fence(&plan.txn, batch->placement);
 		txn_draft_require(&plan.txn, view->object.key, view->object.mod_revision);

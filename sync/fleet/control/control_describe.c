@@ -5,6 +5,7 @@
 #include "sync/fleet/control/control_jobs.h"
 #include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/control/control_stability.h"
+#include "sync/fleet/control/control_step.h"
 #include "sync/fleet/control/control_upgrade.h"
 #include "sync/fleet/control/control_window.h"
 
@@ -115,8 +116,10 @@ static void append(char *message, const char *sentence)
 	message_set(message, "%s%s%s", old, old[0] && sentence[0] ? ". " : "", sentence);
 }
 
-void control_describe(const struct site_slot *slot, char ret_message[FLEET_MESSAGE_BYTES])
+void control_describe(const struct fleet_controller *controller, const struct site_slot *slot,
+		      char ret_message[FLEET_MESSAGE_BYTES])
 {
+	const struct delivery_step step = control_step_of(controller, slot);
 	bool has_note = slot->images.message && !slot->blocked && slot->state != DELIVERY_WAITING &&
 			slot->state != DELIVERY_AWAY;
 	char sentence[FLEET_MESSAGE_BYTES];
@@ -131,7 +134,7 @@ void control_describe(const struct site_slot *slot, char ret_message[FLEET_MESSA
 		append(ret_message, slot->blocked);
 	control_describe_rollback(slot, sentence);
 	append(ret_message, sentence);
-	control_describe_window(slot, sentence);
+	control_describe_window(slot, step.is_stranded, sentence);
 	append(ret_message, sentence);
 	if (has_note)
 		append(ret_message, slot->images.message);

@@ -268,11 +268,10 @@ void control_examine_images(struct fleet_controller *controller, struct site_slo
 
 /* --- the state of a site ---------------------------------------------------------------------- */
 
-bool control_awaits_images(const struct site_slot *slot, const char *revision)
+bool control_awaits_images(const struct site_slot *slot)
 {
 	return slot->images.is_pending && slot->stage != PLACEMENT_NO_STAGE &&
-	       !slot->receipt.applying[0] && !strcmp(slot->receipt.images.download, revision) &&
-	       is_switch(slot, find_goal(slot));
+	       !slot->receipt.applying[0] && is_switch(slot, find_goal(slot));
 }
 
 /* The download for an earlier revision never blocks, because that would halt the current one. */

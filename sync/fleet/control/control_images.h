@@ -33,8 +33,8 @@ bool control_images_depend_on(const struct site_slot *slot, struct bytes key);
 /* Updates `slot->images`.  It needs the marks of the site's objects. */
 void control_examine_images(struct fleet_controller *controller, struct site_slot *slot,
 			    const struct site_view *view);
-/* Whether a delivery of this revision would only wait for a download that has begun. */
-bool control_awaits_images(const struct site_slot *slot, const char *revision);
+/* Whether a delivery of the revision for which the site downloads would only wait. */
+bool control_awaits_images(const struct site_slot *slot);
 enum download_state control_download_state(const struct site_slot *slot, int64_t now_ms);
 
 /* For a prepared delivery on the way to the revision `goal`.  An open gate updates its receipt. */

@@ -68,24 +68,9 @@ bool control_needs_recovery(const struct site_slot *slot)
 	return slot->recovery.is_ahead || slot->recovery.can_rebase;
 }
 
-/* Whether the current release had a successor, which may have withdrawn it. */
-static bool is_superseded(const struct tracked_placement *placement)
+bool control_is_superseded(const struct tracked_placement *placement)
 {
 	return placement->signs_of_successor >= SIGNS_NEEDED;
-}
-
-bool control_recovery_withholds(const struct site_slot *slot, struct rollout_target target)
-{
-	const struct receipt *receipt = &slot->receipt;
-	int64_t held = slot->placement->rollout.lineage.held;
-
-	if (is_superseded(slot->placement) || (held && target.sequence <= held))
-		return true;
-	/* The base lacks objects that the site has, so it is no target either. */
-	return receipt->recovering &&
-	       (target.sequence < receipt->recovering ||
-		(!strcmp(target.revision, receipt->revision) &&
-		 strcmp(target.revision, slot->placement->rollout.current) != 0));
 }
 
 void control_count_recovery(const struct fleet_controller *controller,
@@ -134,7 +119,8 @@ bool control_awaits_recovery(const struct tracked_placement *placement,
 		return true;
 	}
 	if (!ahead || (ready && !placement->sites_ahead) ||
-	    (!is_superseded(placement) && phase != STAGE_PASSED && phase != STAGE_NEEDS_SITES))
+	    (!control_is_superseded(placement) && phase != STAGE_PASSED &&
+	     phase != STAGE_NEEDS_SITES))
 		return false;
 	if (phase == STAGE_NEEDS_SITES && !placement->signs_of_successor)
 		message_set(stage,

@@ -25,8 +25,8 @@ void control_examine_recovery(struct fleet_controller *controller, struct site_s
 bool control_lacks_revision(struct fleet_controller *controller, const struct site_slot *slot);
 /* Whether the site's receipt is no base for a delivery. */
 bool control_needs_recovery(const struct site_slot *slot);
-/* Whether the site must not begin a delivery of this release because of a restore. */
-bool control_recovery_withholds(const struct site_slot *slot, struct rollout_target target);
+/* Whether the current release had a successor, which may have withdrawn it. */
+bool control_is_superseded(const struct tracked_placement *placement);
 
 /* Adds the sites that are ahead to the counts of the stages. */
 void control_count_recovery(const struct fleet_controller *controller,

@@ -5,6 +5,7 @@
 #include "sync/fleet/control/control_fields.h"
 #include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/control/control_stability.h"
+#include "sync/fleet/control/control_step.h"
 #include "sync/fleet/control/control_upgrade.h"
 #include "sync/fleet/control/control_window.h"
 #include "sync/fleet/mistakes.h"
@@ -80,7 +81,7 @@ static enum delivery_state judge_site(struct fleet_controller *controller, struc
 	bool is_unknown = (slot->all_marks & MARK_STALE) &&
 			  receipt_confirms(&slot->receipt, slot->receipt.revision);
 	bool was_due = slot->rollback.is_due;
-	struct rollout_target target;
+	struct delivery_step step = {.window = WINDOW_OPEN};
 
 	slot->has_failed = !is_unknown && has_failed_with_own(facts);
 	control_judge_rollback(controller, slot);
@@ -89,13 +90,13 @@ static enum delivery_state judge_site(struct fleet_controller *controller, struc
 	if (slot->was_settling && !control_is_settling(slot, controller->now_ms))
 		control_queue_site(controller, slot->site);
 	control_judge_window(controller, slot);
-	slot->is_behind = slot->site->window.text && control_find_target(slot, &target);
+	if (control_uses_window(slot))
+		step = control_step_of(controller, slot);
+	slot->is_behind = slot->site->window.text && step.has_target;
 	if (control_has_rejected(slot))
 		return control_was_ready(slot) && !slot->has_failed ? DELIVERY_ROLLED_BACK
 								    : DELIVERY_FAILED;
-	if (!slot->is_behind)
-		target = (struct rollout_target){rollout->current, rollout->sequence};
-	facts.window = control_window_for(slot, target, controller->now_ms);
+	facts.window = step.window;
 	if (facts.window == WINDOW_CLOSED && !slot->is_behind)
 		facts.window = WINDOW_OPEN; /* The site waits for its stage first. */
 	if (control_upgrade_waits(slot) && !strcmp(slot->receipt.revision, rollout->current)) {

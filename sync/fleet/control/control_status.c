@@ -225,11 +225,11 @@ static bool comes_before(const struct site_slot *a, const struct site_slot *b)
 				    : strcmp(a->site->name, b->site->name) < 0;
 }
 
-static json_t *make_problem(const struct site_slot *slot)
+static json_t *make_problem(const struct fleet_controller *controller, const struct site_slot *slot)
 {
 	char state[FLEET_MESSAGE_BYTES], message[FLEET_MESSAGE_BYTES];
 
-	control_describe(slot, state);
+	control_describe(controller, slot, state);
 	message_set(message, "%s%s", state,
 		    slot->receipt.replaced
 			    ? ". The last delivery replaced a local change, and saved a copy"
@@ -257,7 +257,7 @@ static json_t *make_problems(struct fleet_controller *controller,
 		if (!next)
 			break;
 		control_explain(controller, next);
-		json_array_append_new(problems, make_problem(next));
+		json_array_append_new(problems, make_problem(controller, next));
 		last = next;
 	}
 	return problems;

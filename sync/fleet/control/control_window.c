@@ -1,14 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/control/control_window.h"
 
-#include "sync/fleet/control/control_fields.h"
 #include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/helm/hook_steps.h"
-#include "sync/fleet/mistakes.h"
 #include "sync/fleet/objects/object_kind.h"
 #include "sync/fleet/plan/rollback.h"
-
-#include <stdlib.h>
 
 #define VERDICT_MS 60000 /* Somebody may install or update the time zone data. */
 #define MISSED_MAX 3
@@ -61,8 +57,7 @@ static bool only_installs(const struct fleet_revision *base, const struct fleet_
 	       (!has_application || hook_steps_differ_only_in_hooks(base, target));
 }
 
-/* Also true for a site whose window was removed while it waited. */
-static bool uses_window(const struct site_slot *slot)
+bool control_uses_window(const struct site_slot *slot)
 {
 	return slot->site->window.text || slot->receipt.notes.due_ms;
 }
@@ -77,9 +72,9 @@ void control_judge_window(struct fleet_controller *controller, struct site_slot 
 	const struct revision_object *hook;
 
 	judge_site(controller, window);
-	if (!uses_window(slot) || (found->judged_ms == window->judged_ms &&
-				   found->delivery == receipt->delivered_generation &&
-				   found->sequence == placement->rollout.sequence))
+	if (!control_uses_window(slot) || (found->judged_ms == window->judged_ms &&
+					   found->delivery == receipt->delivered_generation &&
+					   found->sequence == placement->rollout.sequence))
 		return;
 	base = control_revision(controller, placement, receipt->revision);
 	target = control_revision(controller, placement, placement->rollout.current);
@@ -92,82 +87,6 @@ void control_judge_window(struct fleet_controller *controller, struct site_slot 
 			   window_count_between(json_string_value(window->text),
 						&controller->config.zones, receipt->notes.due_ms,
 						controller->now_ms, MISSED_MAX) >= MISSED_MAX;
-}
-
-/* Helm changes the workloads right after a pre-upgrade hook, but in a release of their own. */
-static bool continues_upgrade(const struct site_slot *slot, int64_t now_ms)
-{
-	const struct hook_log *log = &slot->placement->rollout.hooks;
-
-	return log->count && log->runs[log->count - 1].cause == CAUSE_UPGRADE &&
-	       hook_log_end(log) == slot->receipt.sequence &&
-	       !strcmp(slot->receipt.notes.prepared, slot->receipt.revision) &&
-	       llabs(now_ms - slot->receipt.delivered_ms) < slot->placement->spec.deadline_ms;
-}
-
-/* Whether the revision was released before the one that the site has. */
-static bool is_earlier(const struct site_slot *slot, const char *revision)
-{
-	const struct rollout *rollout = &slot->placement->rollout;
-	bool is_past_own = false;
-
-	for (size_t i = 0; i < REVISION_HISTORY; i++) {
-		if (is_past_own && !strcmp(rollout->history[i], revision))
-			return true;
-		is_past_own |= !strcmp(rollout->history[i], slot->receipt.revision);
-	}
-	return !strcmp(revision, slot->receipt.notes.good);
-}
-
-/* Helm often times out before the night.  No new workloads would then follow its migration. */
-static bool would_be_stranded(const struct site_slot *slot)
-{
-	return uses_window(slot) && slot->window.starts_upgrade &&
-	       slot->placement->has_helm_given_up && !slot->receipt.applying[0] &&
-	       !slot->receipt.request && !control_must_roll_back(slot);
-}
-
-static bool ignores_hours(const struct site_slot *slot, struct rollout_target target,
-			  int64_t now_ms)
-{
-	const struct rollout *rollout = &slot->placement->rollout;
-	const struct receipt *receipt = &slot->receipt;
-	bool is_urgent = !strcmp(target.revision, rollout->urgent);
-
-	/* Even the first Upgrade restarts what the site runs. */
-	if (!receipt->sequence)
-		return is_urgent || !slot->placement->has_upgrade;
-	/* In a recovery, the receipt names only a part of what the site runs. */
-	if (receipt->recovering || hook_log_is_ahead(&rollout->hooks, receipt, target.sequence))
-		return is_urgent;
-	/* A later change of the ConfigMap `site` makes no release that would end the urgency. */
-	if (!strcmp(target.revision, receipt->revision))
-		return is_urgent &&
-		       (control_has_new_fields(slot) ||
-			llabs(now_ms - rollout->urgent_ms) < slot->placement->spec.deadline_ms);
-	return is_urgent || (slot->has_failed && is_earlier(slot, target.revision)) ||
-	       (slot->window.only_installs && !slot->placement->has_upgrade &&
-		slot->window.sequence == target.sequence &&
-		slot->window.delivery == receipt->delivered_generation) ||
-	       continues_upgrade(slot, now_ms);
-}
-
-enum window_state control_window_for(const struct site_slot *slot, struct rollout_target target,
-				     int64_t now_ms)
-{
-	enum window_state state = slot->site->window.verdict.state;
-	const struct receipt *receipt = &slot->receipt;
-
-	if (state != WINDOW_FROZEN && would_be_stranded(slot) &&
-	    !strcmp(target.revision, slot->placement->rollout.current))
-		return WINDOW_INVALID;
-	if (state == WINDOW_OPEN || slot->stage == PLACEMENT_NO_STAGE || receipt->applying[0] ||
-	    receipt->request == REQUEST_RESET || fleet_mistake(ANY_HOUR) ||
-	    (receipt->notes.finishing && receipt->notes.finishing == target.sequence))
-		return WINDOW_OPEN;
-	if (state != WINDOW_FROZEN && control_must_roll_back(slot))
-		return WINDOW_OPEN;
-	return state == WINDOW_CLOSED && ignores_hours(slot, target, now_ms) ? WINDOW_OPEN : state;
 }
 
 /* --- the receipt ------------------------------------------------------------------------------ */
@@ -225,7 +144,8 @@ bool control_cannot_use_window(const struct site_slot *slot)
 	return slot->site->window.verdict.state == WINDOW_INVALID || has_missed(slot);
 }
 
-void control_describe_window(const struct site_slot *slot, char ret_message[FLEET_MESSAGE_BYTES])
+void control_describe_window(const struct site_slot *slot, bool is_stranded,
+			     char ret_message[FLEET_MESSAGE_BYTES])
 {
 	char time[KUBE_TIME_BYTES];
 
@@ -235,7 +155,7 @@ void control_describe_window(const struct site_slot *slot, char ret_message[FLEE
 			    "The site gets no updates, because its annotation " WINDOW_ANNOTATION
 			    " is invalid: %s",
 			    slot->site->window.verdict.problem);
-	} else if (would_be_stranded(slot)) {
+	} else if (is_stranded) {
 		message_set(ret_message, "The site does not run the pre-upgrade hook, because Helm "
 					 "no longer waits for it. Repeat the Helm command with a "
 					 "timeout that covers the maintenance windows");
