@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/rules/hub_limit.h"
 
+#include "api/reader.h"
+#include "sync/codec/object.h"
 #include "sync/object/object_json.h"
 #include "sync/rules/internal.h"
 
 #include <stdio.h>
 
 #define NAMESPACE_BYTES_MAX 63
+#define SPLIT_BYTES_MAX (16 * 1024 * 1024) /* for the columns of two objects */
 #define CUSTOM "custom"
 #define UNKNOWN "unknown"
 
@@ -97,9 +100,72 @@ static struct bytes text_at(const json_t *object, const char *path)
 	return bytes_of(json_string_value(text), json_string_length(text));
 }
 
+/* The object is field 2 of its envelope, and its spec is field 2 of the object. */
+static size_t count_specs(struct bytes value)
+{
+	struct reader envelope =
+		reader_of(bytes_of(value.data + sizeof("k8s"), value.size - sizeof("k8s")));
+	struct field outer, inner;
+	size_t count = 0;
+
+	while (reader_next(&envelope, &outer))
+		for (struct reader object = reader_of(outer.bytes);
+		     outer.number == 2 && reader_next(&object, &inner);)
+			count += inner.number == 2;
+	return count;
+}
+
+/* Go combines members of the same name, so a second one could hide a field from kedge.  Its decoder
+ * of CBOR refuses them. */
+static bool is_unambiguous(struct bytes value)
+{
+	struct object object;
+	struct arena arena;
+	json_t *json;
+
+	arena_init(&arena, SPLIT_BYTES_MAX);
+	if (object_split(value, &arena, &object))
+		object.format = OBJECT_OPAQUE;
+	arena_fini(&arena);
+	if (object.format != OBJECT_JSON)
+		return object.format == OBJECT_CBOR ||
+		       (object.format == OBJECT_PROTO && count_specs(value) <= 1);
+	json = json_loadb((const char *)value.data, value.size, JSON_REJECT_DUPLICATES, NULL);
+	if (!json)
+		return false;
+	json_decref(json);
+	return true;
+}
+
+/* Kubernetes binds a volume to the claim that has the UID in its claimRef, in any namespace.
+ * That is safe only as long as an API server chooses the UIDs. */
+static bool chooses_volume(const json_t *claim, struct bytes served)
+{
+	const struct bytes volume = text_at(claim, "spec.volumeName");
+	struct object_json old;
+	bool is_same;
+
+	if (!volume.size)
+		return false;
+	if (!served.size || object_json_decode(served, NULL, &old))
+		return true;
+	is_same = bytes_equal(volume, text_at(old.json, "spec.volumeName")) &&
+		  bytes_equal(text_at(claim, "metadata.uid"), text_at(old.json, "metadata.uid"));
+	json_decref(old.json);
+	return !is_same;
+}
+
+/* The kubelet and provisioners of volumes make paths from UIDs. */
+static bool has_path_in_uid(const json_t *object)
+{
+	const struct bytes uid = text_at(object, "metadata.uid");
+
+	return uid.size && memchr(uid.data, '/', uid.size);
+}
+
 /* An API server does not compare an object with its key, and controllers act on the object. */
 const char *hub_limit_check_value(const struct hub_limit_kind *kind, const struct rules_key *key,
-				  struct bytes value)
+				  struct bytes value, struct bytes served)
 {
 	struct object_json object;
 	const enum object_json_result result = object_json_decode(value, NULL, &object);
@@ -118,8 +184,47 @@ const char *hub_limit_check_value(const struct hub_limit_kind *kind, const struc
 	else if (slice_is(key->resource, "secrets") &&
 		 (!type.size || slice_is(type, "kubernetes.io/service-account-token")))
 		cause = "the Secret has no type, or requests a permanent token of a ServiceAccount";
+	else if (has_path_in_uid(object.json))
+		cause = "the object's UID is not one that an API server assigns";
+	else if (slice_is(key->resource, "persistentvolumeclaims") &&
+		 (chooses_volume(object.json, served) || !is_unambiguous(value)))
+		cause = "the claim may name a volume that the site has not chosen for it";
 	json_decref(object.json);
 	return cause;
+}
+
+static bool is_description(const struct column_id *id)
+{
+	return slice_is(id->field, "metadata") &&
+	       (id->part == PART_ORDER || slice_is(id->sub, "labels") ||
+		slice_is(id->sub, "annotations") || slice_is(id->sub, "managedFields"));
+}
+
+static bool has_all_of(const struct object *object, const struct object *other)
+{
+	for (size_t i = 0; i < other->count; i++)
+		if (!is_description(&other->columns[i].id) &&
+		    !object_has(object, &other->columns[i].id, other->columns[i].bytes))
+			return false;
+	return true;
+}
+
+/* The columns are compared as bytes, so that a field which kedge does not know counts too. */
+bool hub_limit_keeps_rights(struct bytes list, const struct rules_key *key, struct bytes value,
+			    struct bytes served)
+{
+	struct object old, new;
+	struct arena arena;
+	bool keeps;
+
+	if ((!slice_is(key->resource, "roles") && !slice_is(key->resource, "rolebindings")) ||
+	    !rules_lists_namespace(list, key->namespace) || !served.size)
+		return false;
+	arena_init(&arena, SPLIT_BYTES_MAX);
+	keeps = !object_split(served, &arena, &old) && !object_split(value, &arena, &new) &&
+		has_all_of(&old, &new) && has_all_of(&new, &old);
+	arena_fini(&arena);
+	return keeps;
 }
 
 bool hub_limit_is_enforced(struct bytes namespace_value)

@@ -24,9 +24,13 @@ struct hub_limit_kind {
 const char *hub_limit_check_list(struct bytes list);
 /* Returns NULL if the hub may not write the key. */
 const struct hub_limit_kind *hub_limit_find(struct bytes list, const struct rules_key *key);
-/* Returns NULL if the hub may store the value under that key, or else the cause. */
+/* Returns NULL if the hub may store the value under that key, or else the cause.  `served` is the
+ * value that the site has now, or is empty. */
 const char *hub_limit_check_value(const struct hub_limit_kind *kind, const struct rules_key *key,
-				  struct bytes value);
+				  struct bytes value, struct bytes served);
+/* Whether the change is one of a Role or RoleBinding in a listed namespace that grants nothing. */
+bool hub_limit_keeps_rights(struct bytes list, const struct rules_key *key, struct bytes value,
+			    struct bytes served);
 /* Whether a stored Namespace enforces the Pod Security level baseline or restricted. */
 bool hub_limit_is_enforced(struct bytes namespace_value);
 

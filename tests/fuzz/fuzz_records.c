@@ -102,7 +102,7 @@ static void check_hub_limit(struct bytes key, struct bytes value, const json_t *
 
 	if (hub_limit_is_enforced(value))
 		fuzz_must(json_object_size(object_json_at(object, "metadata.labels")));
-	if (!kind || hub_limit_check_value(kind, &parts, value))
+	if (!kind || hub_limit_check_value(kind, &parts, value, bytes_of(NULL, 0)))
 		return;
 	fuzz_must(slice_is(parts.namespace, object_json_text(object, "metadata.namespace")));
 	fuzz_must(!object_json_is(object, "kind", "Secret") ||

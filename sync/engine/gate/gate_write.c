@@ -302,7 +302,7 @@ static enum err check_hub_limit(struct merge *merge, const struct passing *passi
 	    (recovery_is_due(merge->engine, merge->group) && !limit_is_exceeded(former->why) &&
 	     (!passing->merged->count || !ignore_is_from_cloud(stamper->scope, passing->merged))))
 		return ERR_OK;
-	return limit_check(&reading, &merge->arena, ret_why);
+	return limit_check(&reading, passing->row, &merge->arena, ret_why);
 }
 
 /* A dependent change has passed the gates, but what the peer has added to it has not. */

@@ -22,11 +22,13 @@ static enum err check_label(const struct reading *reading, const struct rules_ke
 	return e;
 }
 
-enum err limit_check(const struct reading *reading, struct arena *arena, struct bytes *ret_why)
+enum err limit_check(const struct reading *reading, const struct apply_row *row,
+		     struct arena *arena, struct bytes *ret_why)
 {
 	const struct gates *gates = reading->stamper->config.gates;
 	const char *cause = "the site does not let its hub change this object";
 	const struct hub_limit_kind *kind;
+	const struct bytes served = row->live ? row->kv.value : bytes_of(NULL, 0);
 	struct rules_key key;
 
 	if (!gates || !gates->hub_manages.size)
@@ -36,7 +38,10 @@ enum err limit_check(const struct reading *reading, struct arena *arena, struct 
 	if (kind && !reading->visible->present)
 		return ERR_OK;
 	if (kind)
-		cause = hub_limit_check_value(kind, &key, reading->visible->value);
+		cause = hub_limit_check_value(kind, &key, reading->visible->value, served);
+	else if (reading->visible->present &&
+		 hub_limit_keeps_rights(gates->hub_manages, &key, reading->visible->value, served))
+		return ERR_OK;
 	if (!cause)
 		return kind->runs_pods ? check_label(reading, &key, arena, ret_why) : ERR_OK;
 	if (reading->visible->present &&

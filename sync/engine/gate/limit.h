@@ -25,7 +25,9 @@ static inline bool limit_awaits_label(struct bytes why)
 	return slice_skip(&why, LIMIT_LABEL_MARK);
 }
 
-/* Sets *ret_why, in the arena, if the value or the deletion must be held. */
-enum err limit_check(const struct reading *reading, struct arena *arena, struct bytes *ret_why);
+/* Sets *ret_why, in the arena, if the value or the deletion must be held.  `row` is what the site's
+ * clients see now. */
+enum err limit_check(const struct reading *reading, const struct apply_row *row,
+		     struct arena *arena, struct bytes *ret_why);
 
 #endif

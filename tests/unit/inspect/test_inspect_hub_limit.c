@@ -94,6 +94,65 @@ static void test_deletions_stay_held_when_the_limit_ends(void **state)
 	finish();
 }
 
+#define CLAIM_WITH(name, uid, rest) \
+	"{\"kind\":\"PersistentVolumeClaim\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"" name \
+	"\",\"namespace\":\"shop\",\"uid\":\"" uid "\"}" rest "}"
+#define ON(volume) ",\"spec\":{\"volumeName\":\"" volume "\"}"
+#define ROLE_WITH(namespace, metadata, verb) \
+	"{\"kind\":\"Role\",\"apiVersion\":\"rbac.authorization.k8s.io/v1\",\"metadata\":{\"name\":" \
+	"\"a\",\"namespace\":\"" namespace "\",\"uid\":\"u\"" metadata \
+	"},\"rules\":[{\"verbs\":[\"" verb "\"]}]}"
+#define CLAIM_A "/registry/persistentvolumeclaims/shop/a"
+#define ROLE_A "/registry/roles/shop/a"
+#define VERSION_2 ",\"labels\":{\"chart\":\"2\"},\"annotations\":{\"a\":\"b\"}"
+
+static void test_a_change_is_judged_by_what_the_site_serves(void **state)
+{
+	static const struct {
+		bool arrives;
+		const char *key, *served, *value;
+	} cases[] = {
+		{true, CLAIM_A, NULL, CLAIM_WITH("a", "u", ",\"spec\":{}")},
+		{true, CLAIM_A, CLAIM_WITH("a", "u", ON("own")),
+		 CLAIM_WITH("a", "u", ",\"spec\":{\"resources\":{},\"volumeName\":\"own\"}")},
+		{false, CLAIM_A, NULL, CLAIM_WITH("a", "u", ON("foreign"))},
+		{false, CLAIM_A, CLAIM_WITH("a", "u", ON("own")),
+		 CLAIM_WITH("a", "u", ON("foreign"))},
+		{false, CLAIM_A, CLAIM_WITH("a", "u", ON("own")), CLAIM_WITH("a", "v", ON("own"))},
+		{false, CLAIM_A, NULL, CLAIM_WITH("a", "u", ON("foreign") ",\"spec\":{}")},
+		{false, CLAIM_A, NULL,
+		 CLAIM_WITH("a", "u",
+			    ",\"spec\":{\"volumeName\":\"foreign\",\"volumeName\":null}")},
+		{false, CLAIM_A, NULL, CLAIM_WITH("a", "/../etc", ",\"spec\":{}")},
+		{true, ROLE_A, ROLE_WITH("shop", "", "get"), ROLE_WITH("shop", VERSION_2, "get")},
+		{false, ROLE_A, NULL, ROLE_WITH("shop", "", "get")},
+		{false, ROLE_A, ROLE_WITH("shop", "", "get"), ROLE_WITH("shop", VERSION_2, "*")},
+		{false, ROLE_A, ROLE_WITH("shop", "", "get"),
+		 ROLE_WITH("shop", ",\"finalizers\":[\"a/b\"]", "get")},
+		{false, ROLE_A, ROLE_WITH("shop", ",\"finalizers\":[\"a/b\"]", "get"),
+		 ROLE_WITH("shop", "", "get")},
+		{false, "/registry/roles/default/a", ROLE_WITH("default", "", "get"),
+		 ROLE_WITH("default", VERSION_2, "get")},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+		const char *now;
+
+		start_limited(LIMIT, LEVEL("baseline"));
+		if (cases[i].served)
+			rig_put(site, cases[i].key, cases[i].served);
+		deliver();
+		rig_put(hub, cases[i].key, cases[i].value);
+		deliver();
+		now = rig_get(site, cases[i].key);
+		if (cases[i].arrives != (now && !strcmp(now, cases[i].value)))
+			fail_msg("wrong outcome for %s", cases[i].value);
+		expect_held(!cases[i].arrives);
+		end();
+	}
+}
+
 static void test_a_workload_waits_for_the_label(void **state)
 {
 	(void)state;
@@ -147,9 +206,26 @@ static void test_the_last_field_of_a_protobuf_message_counts(void **state)
 	const struct hub_limit_kind *kind = hub_limit_find(key.namespace, &key);
 
 	(void)state;
-	assert_null(hub_limit_check_value(kind, &key, bytes_of(value, sizeof(value) - 1)));
+	assert_null(hub_limit_check_value(kind, &key, bytes_of(value, sizeof(value) - 1),
+					  bytes_of(NULL, 0)));
 	value[sizeof(value) - 3] = '\032'; /* The empty selfLink becomes a second namespace. */
-	assert_non_null(hub_limit_check_value(kind, &key, bytes_of(value, sizeof(value) - 1)));
+	assert_non_null(hub_limit_check_value(kind, &key, bytes_of(value, sizeof(value) - 1),
+					      bytes_of(NULL, 0)));
+}
+
+static void test_a_second_spec_in_protobuf_hides_no_volume(void **state)
+{
+	char value[] = "k8s\0\n\033\n\002v1\022\025PersistentVolumeClaim\022\025"
+		       "\n\014\n\001a\032\004shop\052\001u\022\003\032\001x\022\0\032\0\042\0";
+	const struct rules_key key = {BYTES_LITERAL("persistentvolumeclaims"),
+				      BYTES_LITERAL("shop"), BYTES_LITERAL("a")};
+	const struct hub_limit_kind *kind = hub_limit_find(key.namespace, &key);
+	const struct bytes claim = bytes_of(value, sizeof(value) - 1);
+
+	(void)state;
+	assert_non_null(hub_limit_check_value(kind, &key, claim, bytes_of(NULL, 0)));
+	value[sizeof(value) - 7] = '\032'; /* The second spec becomes a status. */
+	assert_null(hub_limit_check_value(kind, &key, claim, claim));
 }
 
 static void test_a_report_is_bounded_and_plain(void **state)
@@ -168,11 +244,13 @@ int main(void)
 {
 	const struct CMUnitTest values[] = {
 		cmocka_unit_test(test_the_last_field_of_a_protobuf_message_counts),
+		cmocka_unit_test(test_a_second_spec_in_protobuf_hides_no_volume),
 		cmocka_unit_test(test_a_report_is_bounded_and_plain),
 	};
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_only_applications_arrive),
 		cmocka_unit_test(test_deletions_stay_held_when_the_limit_ends),
+		cmocka_unit_test(test_a_change_is_judged_by_what_the_site_serves),
 		cmocka_unit_test(test_a_workload_waits_for_the_label),
 		cmocka_unit_test(test_a_namespace_that_both_sides_create_is_not_held),
 		cmocka_unit_test(test_another_gate_does_not_hide_the_limit),
