@@ -153,6 +153,9 @@ static bool decide(struct fleet_controller *controller, struct tracked_placement
 	assert(controller->dequeued >= placement->barrier);
 	placement->situation.now_ms = controller->now_ms;
 	placement->situation.is_withdrawn = strcmp(placement->live, rollout.current) != 0;
+	for (size_t i = 0; i < placement->slot_count; i++)
+		if (lineage_needs_restart(&rollout.lineage, &placement->slots[i]->receipt))
+			rollout_restart(&rollout);
 	rollout_decide(&placement->spec, &placement->situation, &rollout, &placement->verdict);
 	workspace_init(&work);
 	is_stored = bytes_equal(rollout_write(&work, &rollout),

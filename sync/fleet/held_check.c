@@ -6,11 +6,13 @@
 #include "sync/engine/key_report.h"
 #include "sync/engine/peer/twin_state.h"
 #include "sync/fleet/mistakes.h"
+#include "sync/fleet/objects/member.h"
 #include "sync/fleet/records/receipt.h"
 
 #define RECEIPTS "/registry/" RECEIPT_KEYS
 #define RECEIPTS_END BYTES_LITERAL(RECEIPTS "\xff")
 #define PASS_BYTES_MAX (4 * 1024 * 1024) /* of values; a site can fill the namespace */
+#define ATTRIBUTED_MAX 256 /* held changes that are read each second */
 #define SKIPS_MAX 30 /* The look may have found nothing because a read failed. */
 
 /* One look at all receipts. */
@@ -18,7 +20,8 @@ struct check_pass {
 	struct held_check *check;
 	struct engine *engine;
 	int64_t covered; /* the result applies to receipts that are unchanged since this revision */
-	bool has_held;
+	bool has_unattributed; /* Some held change may belong to any Placement. */
+	json_t *owners;	       /* the Placements with held changes; NULL at a hub */
 	bool has_work; /* Some receipt needs a result. */
 	int64_t count; /* of keys in the namespace */
 	size_t bytes;
@@ -30,11 +33,22 @@ static void on_written(void *context, enum err e)
 	((struct held_check *)context)->writes--;
 }
 
-/* Changes that are held later do not concern the delivery, so a clean result is final. */
-static bool needs_result(const struct receipt *receipt, bool has_held)
+/* Updates the receipt, and returns whether it must be written. */
+static bool take_result(const struct check_pass *pass, struct bytes key, struct receipt *receipt)
 {
-	return receipt_confirms(receipt, receipt->revision) &&
-	       (!receipt_is_checked(receipt) || (receipt->has_held && !has_held));
+	enum receipt_hold hold = pass->has_unattributed ? HOLD_UNATTRIBUTED : HOLD_NONE;
+	bool is_news;
+
+	slice_skip(&key, RECEIPTS);
+	if (json_object_getn(pass->owners, (const char *)key.data, key.size))
+		hold = HOLD_OWN;
+	/* At a hub, a clean result is final, because the Site object shows later holds. */
+	is_news = !receipt_is_checked(receipt) ||
+		  (pass->owners ? hold != receipt->hold || !receipt->attributes_holds
+				: receipt->hold && !hold);
+	receipt->hold = hold;
+	receipt->attributes_holds = pass->owners != NULL;
+	return is_news && receipt_confirms(receipt, receipt->revision);
 }
 
 static void check_receipt(struct check_pass *pass, struct workspace *work, struct bytes key)
@@ -50,14 +64,14 @@ static void check_receipt(struct check_pass *pass, struct workspace *work, struc
 		return;
 	pass->bytes += row.kv.value.size;
 	if (row.visible_revision > pass->covered || !receipt_read(work, row.kv.value, &receipt) ||
-	    !needs_result(&receipt, pass->has_held))
+	    !take_result(pass, key, &receipt))
 		return;
 	pass->has_work = true;
 	/* A local write can override a change of the receipt that is waiting for approval. */
 	if (held_record_read(reader, key, &work->arena, &held) || held.why.size)
 		return;
 	decision.seen = row.newest_revision;
-	decision.value = receipt_write_check(work, &receipt, row.kv.value, pass->has_held);
+	decision.value = receipt_write_check(work, &receipt, row.kv.value);
 	if (work->failed || !decision.value.size)
 		return;
 	pass->check->writes++;
@@ -110,12 +124,92 @@ static void check_receipts(struct check_pass *pass)
 	workspace_fini(&keys);
 }
 
-static bool note_held(void *has_held, struct bytes key, struct bytes record)
+/* --- whose changes are held ------------------------------------------------------------------- */
+
+struct held_keys {
+	struct workspace work;
+	struct bytes list[ATTRIBUTED_MAX];
+	size_t count;
+	bool has_more;
+};
+
+static bool note_held(void *context, struct bytes key, struct bytes record)
 {
-	(void)key;
-	*(bool *)has_held = !ignore_is_record(record);
-	return !*(bool *)has_held;
+	struct held_keys *keys = context;
+
+	if (ignore_is_record(record))
+		return true;
+	keys->has_more = keys->count == ATTRIBUTED_MAX;
+	if (!keys->has_more)
+		keys->list[keys->count++] = WORKSPACE_JOIN(&keys->work, key);
+	return !keys->has_more;
 }
+
+/* false: this version of the object belongs to no Placement that the site has. */
+static bool note_owner(struct check_pass *pass, struct workspace *work, struct bytes key,
+		       struct bytes value)
+{
+	struct stored_object object;
+	struct apply_row receipt;
+	struct bytes name;
+
+	pass->bytes += value.size;
+	if (!slice_skip(&key, "/registry/") || !stored_open(work, value, &object))
+		return false;
+	name = member_placement(work, key, &object);
+	return name.size &&
+	       !space_key_at(engine_own_reader(pass->engine),
+			     WORKSPACE_JOIN(work, BYTES_LITERAL(RECEIPTS), name), pass->covered,
+			     &work->arena, &receipt) &&
+	       receipt.live &&
+	       !json_object_setn_new(pass->owners, (const char *)name.data, name.size, json_true());
+}
+
+/* The served and the held version both count, because an object can change its Placement. */
+static bool attribute(struct check_pass *pass, const struct scope *scope, struct workspace *work,
+		      struct bytes key)
+{
+	struct key_report report;
+	struct visible held;
+	bool is_known;
+
+	if (pass->bytes >= PASS_BYTES_MAX ||
+	    engine_report_key(pass->engine, engine_own_reader(pass->engine), scope, key,
+			      &work->arena, &report) ||
+	    state_visible(&report.state, &report.policy.policy, &work->arena, &held))
+		return false;
+	is_known = report.live ? note_owner(pass, work, key, report.value) : held.present;
+	is_known &= !held.present || note_owner(pass, work, key, held.value);
+	return is_known && !work->failed;
+}
+
+/* false: the held changes cannot be listed. */
+static bool find_owners(struct check_pass *pass)
+{
+	struct held_keys keys = {0};
+	struct scope *scope = NULL;
+	bool is_listed;
+
+	workspace_init(&keys.work);
+	is_listed = pass->owners &&
+		    !engine_records(engine_own_reader(pass->engine), RECORD_HELD, BYTES_LITERAL(""),
+				    note_held, &keys) &&
+		    !keys.work.failed && (!keys.count || !engine_scope(pass->engine, &scope));
+	pass->has_unattributed = keys.has_more;
+	for (size_t i = 0; is_listed && i < keys.count; i++) {
+		struct workspace work;
+
+		workspace_init(&work);
+		pass->has_unattributed |= !attribute(pass, scope, &work, keys.list[i]);
+		workspace_fini(&work);
+	}
+	scope_free(scope);
+	workspace_fini(&keys.work);
+	pass->bytes = 0;
+	return is_listed;
+}
+
+/* --- the two places of the check -------------------------------------------------------------- */
 
 void held_check_at_site(struct held_check *check, struct engine *engine,
 			const struct engine_peer *hub)
@@ -133,11 +227,14 @@ void held_check_at_site(struct held_check *check, struct engine *engine,
 	engine_peer_status(hub, &status);
 	if (!status.ready || status.is_comparing || status.has_more || check->writes)
 		return;
-	if (begin_pass(&pass) && !engine_records(engine_own_reader(engine), RECORD_HELD,
-						 BYTES_LITERAL(""), note_held, &pass.has_held))
+	pass.owners = json_object();
+	if (begin_pass(&pass) && find_owners(&pass))
 		check_receipts(&pass);
 	check->idle_revision = pass.covered;
-	check->skips = pass.has_work || pass.has_held ? 0 : SKIPS_MAX;
+	check->skips = pass.has_work || pass.has_unattributed || json_object_size(pass.owners)
+			       ? 0
+			       : SKIPS_MAX;
+	json_decref(pass.owners);
 }
 
 /* Such a site reports a count that it made some time after its previous report.  The count thus
@@ -145,7 +242,8 @@ void held_check_at_site(struct held_check *check, struct engine *engine,
 void held_check_at_hub(struct held_check *check, struct engine *engine,
 		       struct held_reports *reports, bool reports_held)
 {
-	struct check_pass pass = {check, engine, reports->revision, .has_held = reports_held};
+	struct check_pass pass = {check, engine, reports->revision,
+				  .has_unattributed = reports_held};
 
 	reports->revision = engine_revision(engine);
 	if (fleet_mistake(OLD_COUNT))

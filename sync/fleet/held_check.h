@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* held_check.h - records in a receipt whether its site holds changes after the delivery.
+/* held_check.h - records in a receipt whether its site holds changes that may concern it.
  *
  * A gate can hold delivered objects and let the receipt pass, so the controller manager's answer
  * does not prove that the site's clients see the objects.  The site's kedge therefore looks for
- * held changes after that answer, and writes the result into the receipt.  For a site of release
- * 0.3.0 or earlier, its hub writes the result, which it takes from the site's health reports.
+ * held changes after that answer, finds their Placements as the fleet does, and keeps the result in
+ * each receipt up to date.  For a site of release 0.3.0 or earlier, its hub writes the result,
+ * which it takes from the site's health reports.
  *
  * This part of sync/fleet runs in `kedge serve`.
  * Ownership: the caller's, zeroed; it must outlive the engine.  Threads: the engine's.

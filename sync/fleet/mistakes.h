@@ -16,6 +16,7 @@
 	X(NO_ANSWER, 2, "no-answer", "a delivery begins before the site has answered") \
 	X(ANY_STAGE, 3, "any-stage", "every site gets the current revision") \
 	X(NO_FENCE, 3, "no-fence", "a delivery does not compare the rollout and the Placement") \
+	X(NO_RESTART, 3, "no-restart", "a recovery relies on the stages that its backup passed") \
 	X(EARLY_RECEIPT, 4, "early-receipt", "the first transaction already names the revision") \
 	X(NO_RECEIPT_CAS, 5, "no-receipt-cas", "a receipt is written without comparing it") \
 	X(OVERWRITE, 6, "overwrite", "fields that the revision does not change are written") \

@@ -35,6 +35,15 @@ static int64_t earliest_lost_release(const struct tracked_placement *placement, 
 	return limit;
 }
 
+/* A command that is only repeated must not start a soak time again. */
+static bool repeats_decision(const struct tracked_placement *placement)
+{
+	const struct rollout *rollout = &placement->rollout;
+
+	return !rollout->lineage.held && rollout->lineage.decision.sequence == rollout->sequence &&
+	       earliest_lost_release(placement, INT64_MAX) == INT64_MAX;
+}
+
 static struct recovery_decision decision_for(const struct tracked_placement *placement,
 					     int64_t time_ms, unsigned flags)
 {
@@ -42,6 +51,8 @@ static struct recovery_decision decision_for(const struct tracked_placement *pla
 
 	TEXT_SET(decision.revision, placement->rollout.current);
 	memcpy(decision.releases, placement->rollout.lineage.releases, sizeof(decision.releases));
+	decision.has_restarted =
+		placement->rollout.lineage.decision.has_restarted && repeats_decision(placement);
 	if (flags & RECOVER_SKIPS_HOOKS)
 		decision.skips_from = earliest_lost_release(placement, time_ms);
 	return decision;
@@ -341,7 +352,7 @@ bool fleet_hold(struct fleet_controller *controller, const char *name,
 		if (!is_meant(one, name))
 			continue;
 		is_found = true;
-		rollout.lineage.held = rollout.sequence;
+		rollout_hold(&rollout);
 		is_done &= control_save_rollout(controller, one, &rollout,
 						&(struct txn_draft){.work = &work});
 	}

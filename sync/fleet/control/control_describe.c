@@ -32,7 +32,7 @@ static void describe_progress(const struct site_slot *slot, char *message)
 			    slot->site->is_disconnected	   ? ", and is disconnected"
 			    : slot->site->has_held_changes ? ", and has changes pending approval"
 							   : "");
-	else if (control_describe_jobs(slot, message))
+	else if (control_describe_jobs(slot, detail, message))
 		return;
 	else if (slot->has_failed && slot->stability.relapses >= RELAPSES_MAX)
 		message_set(message,
@@ -62,11 +62,31 @@ static void describe_progress(const struct site_slot *slot, char *message)
 			    control_was_ready(slot) ? "again " : "", when, detail);
 }
 
-static void describe_state(const struct site_slot *slot, char *ret_message)
+/* Each text follows the word "because". */
+static const char *const reasons[STEP_REASONS] = {
+	[REASON_CURRENT] = "the hub is still examining the site",
+	[REASON_UNSELECTED] = "the Placement does not select the site",
+	[REASON_AHEAD] = "the site is still being recovered after a restore of the hub",
+	[REASON_PAUSED] = "spec.paused is true",
+	[REASON_HOOK] = "a Helm hook has not finished at the site",
+	[REASON_STAGE] = "the rollout has not opened the site's stage",
+	[REASON_REJECTED] = "the site was rolled back from this release",
+	[REASON_WITHDRAWN] = "the Placement's objects have changed since the release",
+	[REASON_RESTORED] = "the hub may have been restored. Run: kedge fleet recover",
+	[REASON_FAILED] = "the site has failed",
+	[REASON_WINDOW] = "the site's maintenance window is not open",
+	[REASON_IMAGES] = "the site is downloading images",
+	[REASON_BLOCKED] = "the site is blocked",
+	[REASON_ABSENT] = "the site is disconnected, or has not sent all its changes",
+	[REASON_RETRY] = "the last attempt did not succeed, and is repeated shortly",
+	[REASON_ANSWER] = "the site waits for a place under maxConcurrent, or has yet to answer",
+	[REASON_DUE] = "the site waits for a place under maxConcurrent, or has just answered",
+};
+
+static void describe_state(const struct site_slot *slot, enum step_reason reason, char *ret_message)
 {
 	static const char *const texts[DELIVERY_STATES] = {
 		[DELIVERY_READY] = "The site has the revision, and all objects are ready",
-		[DELIVERY_WAITING] = "The delivery has not begun",
 		[DELIVERY_DOWNLOADING] = "The site is downloading images",
 		[DELIVERY_BLOCKED] =
 			"The download of images has failed, and the site keeps what it runs",
@@ -98,6 +118,8 @@ static void describe_state(const struct site_slot *slot, char *ret_message)
 	else if (slot->site->has_partial_twin &&
 		 (slot->state == DELIVERY_AWAY || slot->state == DELIVERY_WAITING))
 		message_set(ret_message, "The hub has only a part of the site's last changes");
+	else if (slot->state == DELIVERY_WAITING)
+		message_set(ret_message, "The delivery has not begun, because %s", reasons[reason]);
 	else if (slot->state == DELIVERY_AWAY && slot->site->is_disconnected)
 		message_set(ret_message, "The site is disconnected");
 	else if (slot->state == DELIVERY_PROGRESSING || slot->state == DELIVERY_FAILED)
@@ -124,7 +146,7 @@ void control_describe(const struct fleet_controller *controller, const struct si
 			slot->state != DELIVERY_AWAY;
 	char sentence[FLEET_MESSAGE_BYTES];
 
-	describe_state(slot, ret_message);
+	describe_state(slot, step.reason, ret_message);
 	if (slot->has_failed && slot->state != DELIVERY_FAILED) {
 		message_set(sentence, "It still has revision %s, which has failed there",
 			    receipt_latest(&slot->receipt));
@@ -132,7 +154,11 @@ void control_describe(const struct fleet_controller *controller, const struct si
 	}
 	if (slot->state == DELIVERY_AWAY && slot->is_incompatible && slot->blocked)
 		append(ret_message, slot->blocked);
-	control_describe_rollback(slot, sentence);
+	control_describe_rollback(slot,
+				  step.reason == REASON_PAUSED || step.reason == REASON_WINDOW
+					  ? reasons[step.reason]
+					  : NULL,
+				  sentence);
 	append(ret_message, sentence);
 	control_describe_window(slot, step.is_stranded, sentence);
 	append(ret_message, sentence);

@@ -3,11 +3,12 @@
 #include "sync/fleet/control/control.h"
 
 #include "sync/fleet/objects/stuck_pod.h"
+#include "sync/kube/object.h"
 #include "sync/kube/upgrade_definition.h"
 
 #include <stdlib.h>
 
-#define PODS_MAX 200	     /* that are read for one StatefulSet */
+#define LIST_MAX 200 /* Pods or Events that are read for one workload */
 #define STATEFUL_SETS_MAX 16 /* whose Pods are read for one message */
 #define UNJUDGED_KINDS_MAX 32
 
@@ -23,20 +24,51 @@ static json_t *read_object(struct fleet_controller *controller, struct workspace
 	return kv && kv->mod_revision ? stored_json(kv->value) : NULL;
 }
 
-/* `set` is NAMESPACE/NAME. */
-static json_t *read_pods(struct fleet_controller *controller, struct workspace *work,
-			 const struct site_slot *slot, struct bytes set)
+static json_t *read_list(struct fleet_controller *controller, struct workspace *work,
+			 const struct site_slot *slot, struct bytes prefix)
 {
-	const struct range_op range = {.key = workspace_format(work, "pods/%.*s-", BYTES_ARGS(set)),
-				       .limit = PODS_MAX};
+	const struct range_op range = {.key = prefix, .limit = LIST_MAX};
 	const struct range_result *result =
 		control_read_twin(controller, work, slot->site->name, range);
-	json_t *pods = json_array();
+	json_t *list = json_array();
 
 	control_excuse_size(controller);
 	for (size_t i = 0; result && i < result->kv_count; i++)
-		json_array_append_new(pods, stored_json(result->kvs[i].value));
-	return pods;
+		json_array_append_new(list, stored_json(result->kvs[i].value));
+	return list;
+}
+
+/* Finds why the site's API server refuses the workload's Pods, as Pod Security or a quota does.
+ * A Deployment says so in a condition.  The other kinds only have an Event. */
+static void find_refusal(struct fleet_controller *controller, const struct site_slot *slot,
+			 const json_t *workload, char *refusal)
+{
+	const json_t *failure = object_json_condition(workload, "ReplicaFailure"), *event;
+	char delivered[KUBE_TIME_BYTES];
+	struct workspace work;
+	json_t *events;
+	size_t i;
+
+	if (object_json_is(failure, "status", "True") &&
+	    !object_health_is_stale(workload, json_object_get(workload, "status"))) {
+		message_set(refusal, "%s", object_json_text(failure, "message"));
+		return;
+	}
+	kube_time(slot->receipt.delivered_ms, delivered);
+	workspace_init(&work);
+	events = read_list(controller, &work, slot,
+			   workspace_format(&work, "events/%s/%s.",
+					    object_json_text(workload, "metadata.namespace"),
+					    object_json_text(workload, "metadata.name")));
+	json_array_foreach(events, i,
+			   event) if (object_json_is(event, "reason", "FailedCreate") &&
+				      object_json_is(event, "involvedObject.uid",
+						     object_json_text(workload, "metadata.uid")) &&
+				      strcmp(object_json_text(event, "lastTimestamp"), delivered) >=
+					      0)
+		message_set(refusal, "%s", object_json_text(event, "message"));
+	json_decref(events);
+	workspace_fini(&work);
 }
 
 /* The site has written the name, and the operator will paste it into a shell. */
@@ -57,7 +89,8 @@ static void advise_on_set(struct fleet_controller *controller, const struct site
 	workspace_init(&work);
 	set = read_object(controller, &work, slot, key);
 	slice_cut(&key, '/');
-	pods = read_pods(controller, &work, slot, key);
+	pods = read_list(controller, &work, slot,
+			 workspace_format(&work, "pods/%.*s-", BYTES_ARGS(key)));
 	pod = stuck_pod_find(set, pods);
 	name = object_json_text(pod, "metadata.name");
 	if (is_plain_name(name))
@@ -87,10 +120,19 @@ static void find_advice(struct fleet_controller *controller, const struct site_s
 	}
 }
 
+/* The hook that the site is running, which its message names before other objects; or NULL. */
+static const struct revision_object *running_hook(const struct site_slot *slot)
+{
+	return slot->jobs.worst == JOB_RUNNING
+		       ? revision_find_identity(slot->marked, slot->jobs.identity)
+		       : NULL;
+}
+
 void control_explain(struct fleet_controller *controller, struct site_slot *slot)
 {
 	unsigned mark = slot->all_marks & MARK_FAILED ? MARK_FAILED : MARK_PROGRESSING;
-	char advice[FLEET_MESSAGE_BYTES] = "", detail[FLEET_MESSAGE_BYTES];
+	char advice[FLEET_MESSAGE_BYTES] = "", reason[FLEET_MESSAGE_BYTES],
+	     detail[FLEET_MESSAGE_BYTES];
 	struct object_health health = {0};
 	struct workspace work;
 	json_t *object;
@@ -98,7 +140,9 @@ void control_explain(struct fleet_controller *controller, struct site_slot *slot
 	if (slot->health.is_explained || !slot->marked || !(slot->all_marks & mark))
 		return;
 	workspace_init(&work);
-	object = read_object(controller, &work, slot, control_first_marked(slot, mark));
+	object = read_object(controller, &work, slot,
+			     running_hook(slot) ? running_hook(slot)->key
+						: control_first_marked(slot, mark));
 	workspace_fini(&work);
 	if (object)
 		health = control_judge(controller, slot->placement, slot->site->name, object);
@@ -107,11 +151,13 @@ void control_explain(struct fleet_controller *controller, struct site_slot *slot
 			OBJECT_PROGRESSING,
 			"it was deleted at the site. Run: kedge fleet reset %s --site %s",
 			slot->placement->name, slot->site->name);
+	TEXT_SET(reason, running_hook(slot) ? "" : health.reason);
+	if (object)
+		find_refusal(controller, slot, object, reason);
 	json_decref(object);
 	find_advice(controller, slot, advice);
 	/* The advice replaces the reason, so that the message has room for the whole command. */
-	message_set(detail, "%s%s", !*advice && *health.reason ? ": " : "",
-		    *advice ? advice : health.reason);
+	message_set(detail, "%s%s", !*advice && *reason ? ": " : "", *advice ? advice : reason);
 	free(slot->health.detail);
 	slot->health.detail = strdup(detail);
 	slot->health.is_explained = !controller->has_failed;

@@ -20,10 +20,12 @@ static int rank_as_source(const struct site_slot *slot, enum rollout_outcome out
 	if (outcome == OUTCOME_HALTED)
 		return slot->state == DELIVERY_FAILED && (slot->all_marks & MARK_FAILED) &&
 		       !strcmp(slot->receipt.revision, slot->placement->rollout.current);
-	/* Helm must be able to repeat a lost upgrade, even if all sites are past it. */
+	/* Helm must get past the hooks of a lost upgrade, even if all sites are past it. */
 	if (slot->recovery.is_ahead)
 		return 1;
-	return slot->state == DELIVERY_READY ? 3 : 2 * (slot->state == DELIVERY_MODIFIED);
+	return slot->state == DELIVERY_READY
+		       ? 3
+		       : 2 * (slot->state == DELIVERY_MODIFIED && !slot->receipt.kept);
 }
 
 /* The name breaks ties, so that two controllers choose the same site. */
@@ -79,15 +81,24 @@ static struct bytes status_while_open(struct workspace *work, struct bytes deplo
 							   : BYTES_LITERAL("");
 }
 
-/* A ready site lacks such an object only if the object has succeeded, or did not have to run. */
-static bool has_run(struct fleet_controller *controller, struct tracked_placement *placement,
-		    struct bytes key)
+/* A ready site lacks a Job only if it has succeeded, or did not have to run.  A site that is ahead
+ * has the objects of another release, so it stands for nothing but the hooks. */
+static struct bytes status_when_complete(struct fleet_controller *controller,
+					 struct workspace *work, const struct site_slot *source,
+					 struct bytes key, const struct kv kvs[2])
 {
+	struct tracked_placement *placement = source->placement;
 	const struct fleet_revision *current =
 		control_revision(controller, placement, placement->rollout.current);
 	const struct revision_object *object = current ? revision_find(current, key) : NULL;
+	bool has_run = object && object->facts.is_hook_run;
 
-	return object && (object->facts.is_hook_run || key_starts_with(key, "jobs/"));
+	if (!source->recovery.is_ahead) {
+		if (has_health(placement->spec.health, kvs[1].value, OBJECT_READY))
+			return status_copy(work, kvs[0].value, kvs[1].value);
+		has_run = !kvs[1].mod_revision && (has_run || key_starts_with(key, "jobs/"));
+	}
+	return has_run ? status_copy_succeeded(work, kvs[0].value) : BYTES_LITERAL("");
 }
 
 /* false: the copy must be tried again. */
@@ -108,11 +119,8 @@ static bool copy_object(struct fleet_controller *controller, struct workspace *w
 		value = status_at_halt(work, placement, key, kvs[0].value, kvs[1].value);
 	else if (placement->copied_outcome == OUTCOME_OPEN)
 		value = status_while_open(work, kvs[0].value);
-	else if (has_health(placement->spec.health, kvs[1].value, OBJECT_READY))
-		value = status_copy(work, kvs[0].value, kvs[1].value);
-	else if (source && (!kvs[1].mod_revision || source->recovery.is_ahead) &&
-		 has_run(controller, source->placement, key))
-		value = status_copy_succeeded(work, kvs[0].value);
+	else if (source)
+		value = status_when_complete(controller, work, source, key, kvs);
 	if (!value.size)
 		return true;
 	control_fence(&draft, placement);

@@ -91,7 +91,8 @@ bool control_plan_results(struct fleet_controller *controller, struct workspace 
 	return ret_plan->receipt.awaited.count < delivery->receipt.awaited.count;
 }
 
-bool control_describe_jobs(const struct site_slot *slot, char ret_message[FLEET_MESSAGE_BYTES])
+bool control_describe_jobs(const struct site_slot *slot, const char *detail,
+			   char ret_message[FLEET_MESSAGE_BYTES])
 {
 	static const char *const texts[] = {
 		[JOB_RUNNING] = "has not finished",
@@ -106,7 +107,8 @@ bool control_describe_jobs(const struct site_slot *slot, char ret_message[FLEET_
 	if (!job)
 		return false;
 	if (slot->jobs.worst == JOB_RUNNING)
-		message_set(ret_message, "%.*s %s", BYTES_ARGS(job->key), texts[JOB_RUNNING]);
+		message_set(ret_message, "%.*s %s%s", BYTES_ARGS(job->key), texts[JOB_RUNNING],
+			    detail);
 	else
 		message_set(ret_message,
 			    "%.*s %s. To run it again, run: kedge fleet reset %s --site %s",

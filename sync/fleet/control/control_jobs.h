@@ -16,6 +16,7 @@ bool control_plan_results(struct fleet_controller *controller, struct workspace 
 			  struct site_slot *slot, const struct site_delivery *delivery,
 			  struct site_plan *ret_plan);
 /* Names the awaited Job that is furthest from success.  false: there is none. */
-bool control_describe_jobs(const struct site_slot *slot, char ret_message[FLEET_MESSAGE_BYTES]);
+bool control_describe_jobs(const struct site_slot *slot, const char *detail,
+			   char ret_message[FLEET_MESSAGE_BYTES]);
 
 #endif

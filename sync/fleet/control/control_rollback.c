@@ -134,10 +134,12 @@ static bool has_failed_early(const struct site_slot *slot, int64_t now_ms)
 	return control_health_of(slot) != OBJECT_READY;
 }
 
+/* A held change of the Placement may be what the revision lacks.  A hold that may be anybody's
+ * must not keep the application down. */
 static bool is_watched(const struct site_slot *slot)
 {
 	return !slot->site->is_disconnected && !slot->site->has_partial_twin &&
-	       !slot->receipt.has_held && !(slot->all_marks & (MARK_STALE | MARK_UNKNOWN));
+	       slot->receipt.hold != HOLD_OWN && !(slot->all_marks & (MARK_STALE | MARK_UNKNOWN));
 }
 
 /* The progress deadline runs while a delivery is still on its way.  A revision that arrives late
@@ -274,12 +276,15 @@ static struct bytes rejected_key(const struct site_slot *slot)
 	return BYTES_LITERAL("a workload");
 }
 
-void control_describe_rollback(const struct site_slot *slot, char ret_message[FLEET_MESSAGE_BYTES])
+void control_describe_rollback(const struct site_slot *slot, const char *obstacle,
+			       char ret_message[FLEET_MESSAGE_BYTES])
 {
 	const char *good = slot->receipt.notes.good;
 	struct bytes key = rejected_key(slot);
 
 	ret_message[0] = 0;
+	if (slot->receipt.hold == HOLD_OWN)
+		obstacle = "changes of this Placement are pending approval at the site";
 	if (slot->state == DELIVERY_ROLLED_BACK)
 		message_set(ret_message,
 			    "The site has returned to revision %s, because %.*s was not ready with "
@@ -298,6 +303,9 @@ void control_describe_rollback(const struct site_slot *slot, char ret_message[FL
 	else if (slot->rollback.obstacle)
 		message_set(ret_message, "The site is not rolled back, because %s",
 			    slot->rollback.obstacle);
+	else if (slot->rollback.revision[0] && obstacle)
+		message_set(ret_message, "A rollback to revision %s waits, because %s", good,
+			    obstacle);
 	else if (slot->rollback.revision[0])
 		message_set(ret_message, "A rollback to revision %s is pending", good);
 }

@@ -22,7 +22,9 @@ bool control_note_good(const struct site_slot *slot, int64_t now_ms, struct rece
 /* Updates the receipt of a prepared delivery that begins now, whether it is a rollback or not. */
 void control_begin_undoable(struct fleet_controller *controller, struct workspace *work,
 			    const struct site_slot *slot, struct site_delivery *delivery);
-/* Says why a failed site is not rolled back, or what was rolled back.  The text may be empty. */
-void control_describe_rollback(const struct site_slot *slot, char ret_message[FLEET_MESSAGE_BYTES]);
+/* Says why a failed site is not rolled back, or what was rolled back.  The text may be empty.
+ * `obstacle` is what keeps all deliveries from the site, or NULL. */
+void control_describe_rollback(const struct site_slot *slot, const char *obstacle,
+			       char ret_message[FLEET_MESSAGE_BYTES]);
 
 #endif

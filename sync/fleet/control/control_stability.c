@@ -83,7 +83,7 @@ void control_examine_stability(struct fleet_controller *controller, struct site_
 	control_examine(controller, slot);
 	slot->was_settling = control_is_settling(slot, now_ms);
 	if ((slot->all_marks & MARK_STALE) || slot->was_settling || slot->site->has_partial_twin ||
-	    !receipt_is_checked(&slot->receipt) || slot->receipt.has_held)
+	    !receipt_is_checked(&slot->receipt) || slot->receipt.hold == HOLD_OWN)
 		return;
 	is_ready = control_health_of(slot) == OBJECT_READY;
 	if (is_ready == (stability->delivery && !stability->unready_ms))

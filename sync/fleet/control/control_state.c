@@ -167,7 +167,7 @@ void control_count(struct fleet_controller *controller, struct tracked_placement
 			continue;
 		/* Invariant 8: the receipt and the present status show that the site is ready. */
 		fleet_assert(receipt_confirms(&slot->receipt, placement->rollout.current));
-		fleet_assert(receipt_is_checked(&slot->receipt) && !slot->receipt.has_held);
+		fleet_assert(receipt_is_checked(&slot->receipt) && !slot->receipt.hold);
 		fleet_assert(control_health_of(slot) == OBJECT_READY);
 		counts->ready++;
 		counts->ready_disconnected += slot->site->is_disconnected;

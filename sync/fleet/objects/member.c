@@ -115,8 +115,8 @@ static void classify_origin(struct workspace *work, struct bytes key,
 		slice_is(stored_entry(work, object, "labels", "app.kubernetes.io/part-of"), "flux");
 }
 
-static struct bytes find_placement(struct workspace *work, struct bytes key,
-				   const struct stored_object *object)
+struct bytes member_placement(struct workspace *work, struct bytes key,
+			      const struct stored_object *object)
 {
 	struct bytes name = stored_entry(work, object, "labels", PLACEMENT_LABEL);
 
@@ -232,7 +232,8 @@ void revision_classify(struct workspace *work, const struct rules *rules, struct
 		is_member = !ret_member->omission;
 	}
 	snprintf(is_member ? ret_member->placement : ret_member->excluded_from, FLEET_NAME_BYTES,
-		 "%s", (const char *)WORKSPACE_JOIN(work, find_placement(work, key, &object)).data);
+		 "%s",
+		 (const char *)WORKSPACE_JOIN(work, member_placement(work, key, &object)).data);
 	if (!is_member)
 		return;
 	ret_member->binds_people = binds_people(work, key, &object);

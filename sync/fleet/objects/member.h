@@ -48,6 +48,9 @@ struct fleet_member {
 
 void revision_classify(struct workspace *work, const struct rules *rules, struct bytes key,
 		       struct bytes value, struct fleet_member *ret_member);
+/* The name of the Placement that would deliver the object, which need not exist; or empty. */
+struct bytes member_placement(struct workspace *work, struct bytes key,
+			      const struct stored_object *object);
 uint64_t member_hash(struct workspace *work, struct bytes key, const struct stored_object *object);
 
 #endif

@@ -7,16 +7,22 @@
 
 /* --- the target ------------------------------------------------------------------------------- */
 
-/* Whether a restore of the hub keeps the site from beginning a delivery of this release. */
-static bool is_withheld(const struct step_facts *facts, struct rollout_target target)
+/* Whether a restore of the hub keeps this release from all sites. */
+static bool is_on_hold(const struct step_facts *facts, struct rollout_target target)
 {
-	const struct receipt *receipt = facts->receipt;
 	int64_t held = facts->rollout->lineage.held;
 
-	if (facts->is_superseded || (held && target.sequence <= held))
-		return true;
-	/* The base lacks objects that the site has, so it is no target either. */
-	return receipt->recovering && (target.sequence < receipt->recovering ||
+	return facts->is_superseded || (held && target.sequence <= held);
+}
+
+/* A rebased site gets no release before the one of its rebase.  Its base lacks objects that the
+ * site has, so that is no target either. */
+static bool recovery_awaits_stage(const struct step_facts *facts, struct rollout_target target)
+{
+	const struct receipt *receipt = facts->receipt;
+
+	return receipt->recovering && (lineage_needs_restart(&facts->rollout->lineage, receipt) ||
+				       target.sequence < receipt->recovering ||
 				       (!strcmp(target.revision, receipt->revision) &&
 					strcmp(target.revision, facts->rollout->current) != 0));
 }
@@ -39,8 +45,10 @@ static enum step_reason follow_stage(const struct step_facts *facts, struct roll
 		       (facts->has_rejected && facts->is_withdrawn);
 	if (is_withdrawn)
 		*target = (struct rollout_target){receipt->revision, receipt->sequence};
-	if (is_withheld(facts, *target))
+	if (is_on_hold(facts, *target))
 		return REASON_RESTORED;
+	if (recovery_awaits_stage(facts, *target))
+		return REASON_STAGE;
 	if (differs_from(facts, *target))
 		return REASON_DUE;
 	/* New values would restart the deadline of a failed site, and so end a halt. */

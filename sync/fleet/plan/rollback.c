@@ -126,9 +126,11 @@ bool rollback_has_same_release(const struct fleet_revision *a, const struct flee
 	return sum_of_release(a, release) == sum_of_release(b, release);
 }
 
+/* Charts often deliver a ConfigMap or a Secret as a hook, and the application reads it too. */
 static bool is_restored(const struct revision_object *object)
 {
-	return object && !object->facts.is_hook && !object_kind_has(object->key, KIND_RUNS_ONCE);
+	return object && !object->facts.is_delete_hook &&
+	       !object_kind_has(object->key, KIND_RUNS_ONCE);
 }
 
 const struct revision_object *rollback_find_preparation(const struct fleet_revision *base,
@@ -146,7 +148,7 @@ static uint64_t sum_of_workloads(const struct fleet_revision *revision)
 	uint64_t sum = 0;
 
 	for (size_t i = 0; i < revision->count; i++)
-		if (is_restored(&revision->objects[i]) &&
+		if (is_restored(&revision->objects[i]) && !revision->objects[i].facts.is_hook &&
 		    object_kind_has(revision->objects[i].key, KIND_WORKLOAD))
 			sum += revision->objects[i].hash;
 	return sum;

@@ -35,6 +35,7 @@ void lineage_read(const json_t *record, int64_t sequence, struct fleet_lineage *
 	decision->time_ms = object_json_integer(recovery, "timeMs");
 	decision->releases[0] = decision->sequence = object_json_integer(recovery, "sequence");
 	decision->skips_from = object_json_integer(recovery, "skipHooksFrom");
+	decision->has_restarted = json_is_true(json_object_get(recovery, "restarted"));
 	TEXT_SET(decision->revision, object_json_text(recovery, "revision"));
 	read_releases(recovery, decision->releases);
 }
@@ -61,9 +62,11 @@ bool lineage_write(const struct fleet_lineage *lineage, json_t *record)
 		return false;
 	if (!decision->time_ms)
 		return true;
-	recovery = json_pack("{sI ss sI sI}", "timeMs", (json_int_t)decision->time_ms, "revision",
-			     decision->revision, "sequence", (json_int_t)decision->sequence,
-			     "skipHooksFrom", (json_int_t)decision->skips_from);
+	recovery =
+		json_pack("{sI ss sI sI so*}", "timeMs", (json_int_t)decision->time_ms, "revision",
+			  decision->revision, "sequence", (json_int_t)decision->sequence,
+			  "skipHooksFrom", (json_int_t)decision->skips_from, "restarted",
+			  decision->has_restarted ? json_true() : NULL);
 	return !json_object_set_new(record, "recovery", recovery) &&
 	       write_releases(decision->releases, recovery);
 }
@@ -116,4 +119,10 @@ bool lineage_is_ahead(const struct fleet_lineage *lineage, const struct receipt 
 	if (fleet_mistake(NO_LINEAGE) || (!receipt->revision[0] && !receipt->applying[0]))
 		return false;
 	return reach > lineage_known_at(lineage, fleet_mistake(NEWEST_ONLY) ? INT64_MAX : reach);
+}
+
+bool lineage_needs_restart(const struct fleet_lineage *lineage, const struct receipt *receipt)
+{
+	return receipt->recovering && receipt->recovering <= lineage->decision.sequence &&
+	       !lineage->decision.has_restarted && !fleet_mistake(NO_RESTART);
 }

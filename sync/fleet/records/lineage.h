@@ -16,6 +16,7 @@ struct recovery_decision {
 	char revision[REVISION_NAME_BYTES]; /* the release that was current then */
 	int64_t sequence;
 	int64_t skips_from; /* Sites that have reached this release skip the hooks; 0: none. */
+	bool has_restarted; /* the stages, for the sites whose objects it changes */
 	int64_t releases[LINEAGE_MAX]; /* as they were then, for sites that return much later */
 };
 
@@ -36,5 +37,7 @@ int64_t lineage_known_at(const struct fleet_lineage *lineage, int64_t sequence);
 /* The newest release that the site has, or toward which it has taken a step. */
 int64_t lineage_reach_of(const struct receipt *receipt);
 bool lineage_is_ahead(const struct fleet_lineage *lineage, const struct receipt *receipt);
+/* Whether the decision changes the site's objects, and the stages have yet to start again. */
+bool lineage_needs_restart(const struct fleet_lineage *lineage, const struct receipt *receipt);
 
 #endif

@@ -13,6 +13,7 @@
 #define STABILITY_ANNOTATION "kedge.dev/stability"
 #define NOTED_ANNOTATION "kedge.dev/noted-generation"
 #define HELD_ANNOTATION "kedge.dev/held"
+#define ATTRIBUTES_ANNOTATION "kedge.dev/attributes-holds"
 
 const char *const delivery_state_names[DELIVERY_STATES] = {
 	[DELIVERY_READY] = "Ready",
@@ -30,6 +31,10 @@ const char *const delivery_state_names[DELIVERY_STATES] = {
 
 static const char *const request_names[] = {
 	[REQUEST_NONE] = "", [REQUEST_RESET] = "reset", [REQUEST_REMOVE] = "remove"};
+
+/* Release 0.6.0 writes "true", and reads any text as a hold. */
+static const char *const hold_names[] = {
+	[HOLD_NONE] = "", [HOLD_UNATTRIBUTED] = "true", [HOLD_OWN] = "own"};
 
 /* An annotation whose value is empty or 0 is absent. */
 static const struct {
@@ -92,6 +97,18 @@ static bool has_opaque_annotations(const struct stored_object *object)
 	return column && column->id.part != PART_ENTRY;
 }
 
+static void read_check(struct workspace *work, const struct stored_object *object,
+		       struct receipt *receipt)
+{
+	struct bytes hold = stored_entry(work, object, "annotations", HELD_ANNOTATION);
+
+	receipt->checked_generation = stored_annotation_number(work, object, CHECKED_ANNOTATION);
+	if (hold.size)
+		receipt->hold = slice_is(hold, hold_names[HOLD_OWN]) ? HOLD_OWN : HOLD_UNATTRIBUTED;
+	receipt->attributes_holds =
+		stored_entry(work, object, "annotations", ATTRIBUTES_ANNOTATION).size;
+}
+
 bool receipt_read(struct workspace *work, struct bytes value, struct receipt *ret_receipt)
 {
 	struct receipt receipt = {0};
@@ -128,8 +145,7 @@ bool receipt_read(struct workspace *work, struct bytes value, struct receipt *re
 	if (stored_annotation_number(work, &object, NOTED_ANNOTATION) !=
 	    receipt.delivered_generation)
 		receipt.notes = (struct receipt_notes){0};
-	receipt.checked_generation = stored_annotation_number(work, &object, CHECKED_ANNOTATION);
-	receipt.has_held = stored_entry(work, &object, "annotations", HELD_ANNOTATION).size;
+	read_check(work, &object, &receipt);
 	receipt.generation = stored_generation(&object);
 	json = stored_json(value);
 	receipt.observed = object_json_integer(json, "status.observedGeneration");
@@ -206,7 +222,7 @@ struct bytes receipt_write(struct workspace *work, const struct receipt *receipt
 }
 
 struct bytes receipt_write_check(struct workspace *work, const struct receipt *receipt,
-				 struct bytes old, bool has_held)
+				 struct bytes old)
 {
 	struct stored_object object;
 	struct stored_edit edit;
@@ -217,7 +233,9 @@ struct bytes receipt_write_check(struct workspace *work, const struct receipt *r
 	stored_edit_annotate(
 		&edit, CHECKED_ANNOTATION,
 		workspace_format(work, "%lld", (long long)receipt->delivered_generation));
-	stored_edit_annotate(&edit, HELD_ANNOTATION, bytes_of_string(has_held ? "true" : ""));
+	stored_edit_annotate(&edit, HELD_ANNOTATION, bytes_of_string(hold_names[receipt->hold]));
+	stored_edit_annotate(&edit, ATTRIBUTES_ANNOTATION,
+			     bytes_of_string(receipt->attributes_holds ? "true" : ""));
 	return stored_edit_finish(&edit);
 }
 
@@ -269,6 +287,17 @@ bool receipt_is_checked(const struct receipt *receipt)
 
 /* --- the state of a site ---------------------------------------------------------------------- */
 
+/* Whether the Site object shows held changes, and the site cannot say whose they are. */
+static bool has_any_hold(const struct delivery_facts *facts)
+{
+	return facts->has_held_changes && !facts->receipt->attributes_holds;
+}
+
+static bool is_held(const struct delivery_facts *facts)
+{
+	return facts->receipt->hold || has_any_hold(facts);
+}
+
 static enum delivery_state state_before_delivery(const struct delivery_facts *facts)
 {
 	const struct receipt *receipt = facts->receipt;
@@ -277,7 +306,7 @@ static enum delivery_state state_before_delivery(const struct delivery_facts *fa
 		return DELIVERY_AWAY;
 	if (facts->is_blocked || facts->window == WINDOW_INVALID)
 		return DELIVERY_BLOCKED;
-	if (facts->is_catching_up && (facts->has_held_changes || receipt->has_held))
+	if (facts->is_catching_up && is_held(facts))
 		return DELIVERY_HELD;
 	if (facts->is_catching_up)
 		return facts->health == OBJECT_FAILED ||
@@ -290,7 +319,7 @@ static enum delivery_state state_before_delivery(const struct delivery_facts *fa
 		return facts->has_held_changes ? DELIVERY_HELD : DELIVERY_AWAY;
 	if (facts->download == DOWNLOAD_NONE)
 		return facts->window == WINDOW_CLOSED ? DELIVERY_SCHEDULED : DELIVERY_WAITING;
-	if (facts->has_held_changes)
+	if (is_held(facts))
 		return DELIVERY_HELD;
 	return facts->download == DOWNLOAD_BLOCKED ? DELIVERY_BLOCKED : DELIVERY_DOWNLOADING;
 }
@@ -319,12 +348,12 @@ enum delivery_state delivery_state_of(const struct delivery_facts *facts)
 	if (facts->health == OBJECT_FAILED)
 		return is_late || age_ms > RECEIPT_GRACE_MS ? DELIVERY_FAILED
 							    : DELIVERY_PROGRESSING;
-	if (!receipt_is_checked(receipt) && !facts->has_held_changes && !fleet_mistake(NO_CHECK))
+	if (!receipt_is_checked(receipt) && !has_any_hold(facts) && !fleet_mistake(NO_CHECK))
 		return is_late ? DELIVERY_FAILED : DELIVERY_PROGRESSING;
 	/* A partial twin does not prove success.  A failure stays, so that no halt ends. */
 	if (facts->needs_refresh || facts->has_partial_twin)
 		return state_before_delivery(facts);
-	if (facts->has_held_changes || receipt->has_held)
+	if (is_held(facts))
 		return DELIVERY_HELD;
 	return facts->is_modified ? DELIVERY_MODIFIED : DELIVERY_READY;
 }

@@ -26,6 +26,13 @@ enum receipt_request {
 	REQUEST_SKIP_HOOKS, /* a reset that leaves out missed hooks; it is stored as a reset */
 };
 
+/* The changes that a site holds for approval, as far as they may concern one Placement. */
+enum receipt_hold {
+	HOLD_NONE,
+	HOLD_UNATTRIBUTED, /* They may belong to any Placement. */
+	HOLD_OWN,
+};
+
 /* The numbers name sets of holders (image_holder.h), and 0 stands for none. */
 struct receipt_images {
 	int64_t running;		    /* of the applied revision */
@@ -74,9 +81,10 @@ struct receipt {
 	int64_t recovering; /* the release of which a rebased site has only a part (rebase.h) */
 	struct receipt_images images;
 	struct receipt_notes notes;
-	/* The controller only reads these two. */
+	/* The controller only reads these three. */
 	int64_t checked_generation; /* the delivery after which the site looked for held changes */
-	bool has_held;		    /* it found some, and has had some ever since */
+	enum receipt_hold hold;
+	bool attributes_holds; /* The site keeps `hold` up to date, so its total does not matter. */
 };
 
 /* An empty value gives an empty receipt.  false: the value is not readable, or is no receipt. */
@@ -93,10 +101,10 @@ struct receipt_origin {
 struct bytes receipt_write(struct workspace *work, const struct receipt *receipt, struct bytes old,
 			   const struct receipt_origin *origin);
 
-/* Adds the result of a check for held changes to `old`, from which the receipt was read.
- * Empty if `old` cannot be decoded. */
+/* Writes the receipt's `hold` and `attributes_holds` into `old`, from which the receipt was read,
+ * as the result for its last delivery.  Empty if `old` cannot be decoded. */
 struct bytes receipt_write_check(struct workspace *work, const struct receipt *receipt,
-				 struct bytes old, bool has_held);
+				 struct bytes old);
 
 /* The revision that the site has or is getting. */
 const char *receipt_latest(const struct receipt *receipt);
@@ -110,7 +118,7 @@ bool receipt_is_answered(const struct receipt *receipt);
 bool receipt_is_fresh(const struct receipt *receipt, int64_t now_ms);
 /* Whether the site has confirmed that it has all objects of the revision. */
 bool receipt_confirms(const struct receipt *receipt, const char *revision);
-/* Whether `has_held` was determined after the last delivery had arrived. */
+/* Whether `hold` was determined after the last delivery had arrived. */
 bool receipt_is_checked(const struct receipt *receipt);
 
 /* --- the state of a site ---------------------------------------------------------------------- */
@@ -146,7 +154,7 @@ struct delivery_facts {
 	enum download_state download;
 	bool is_disconnected;  /* according to the Site object */
 	bool has_partial_twin; /* likewise */
-	bool has_held_changes; /* the same; false proves nothing, because that object lags */
+	bool has_held_changes; /* the same, for any Placement; false proves nothing, as it lags */
 	bool is_blocked;
 	bool is_excluded;    /* it is blocked even if it has the revision */
 	bool needs_refresh;  /* its values have changed, or a reset was requested */

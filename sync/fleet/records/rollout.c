@@ -125,6 +125,28 @@ void rollout_release(struct rollout *rollout, const char *revision)
 	}
 }
 
+void rollout_restart(struct rollout *rollout)
+{
+	struct recovery_decision *decision = &rollout->lineage.decision;
+
+	decision->has_restarted = true;
+	for (size_t i = 0; i < rollout->stage_count; i++) {
+		struct rollout_stage *stage = &rollout->stages[i];
+
+		if (stage->passed_sequence <= decision->sequence)
+			stage->passed[0] = 0;
+		if (rollout->sequence != decision->sequence)
+			continue;
+		stage->is_open = stage->is_approved = false;
+		stage->soak_since_ms = 0;
+	}
+}
+
+void rollout_hold(struct rollout *rollout)
+{
+	rollout->lineage.held = rollout->sequence;
+}
+
 bool rollout_concerns_sites(const struct rollout *old, const struct rollout *new)
 {
 	return strcmp(old->current, new->current) != 0 || old->sequence != new->sequence ||

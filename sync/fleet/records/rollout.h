@@ -49,6 +49,11 @@ void rollout_release(struct rollout *rollout, const char *revision);
 /* Makes stages pass again; `stages` has one bit for each of the Placement's. */
 void rollout_begin_round(const struct placement *placement, struct rollout *rollout,
 			 unsigned stages);
+/* Makes the stages forget what they passed up to the decision of `kedge fleet recover`.  For a site
+ * with a lost release, that is a change which no canary has tried and nobody has approved. */
+void rollout_restart(struct rollout *rollout);
+/* Keeps the present releases from the sites until that decision. */
+void rollout_hold(struct rollout *rollout);
 bool rollout_has_passed(const struct rollout *rollout, size_t stage);
 /* Whether the sites must be read again when one record follows the other. */
 bool rollout_concerns_sites(const struct rollout *old, const struct rollout *new);

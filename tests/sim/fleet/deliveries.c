@@ -76,6 +76,11 @@ static void check_stage(const struct delivery *delivery)
 		if (!is_current)
 			delivery_fail(delivery, "F3", "begins a superseded revision", "");
 		check_turn(delivery, &rollout, stage);
+	} else if (delivery->before.recovering &&
+		   delivery->before.recovering <= rollout.lineage.decision.sequence &&
+		   world.model.passed_ms[placement][stage_slot(placement, stage)] <
+			   world.model.first_decided_ms[placement]) {
+		delivery_fail(delivery, "F3", "skips the stages after a recovery", "");
 	}
 	release = is_current ? world.model.release[placement]
 			     : world.model.passed_release[placement][stage_slot(placement, stage)];

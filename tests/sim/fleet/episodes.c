@@ -137,3 +137,21 @@ void lose_upgrades(void)
 		upgrade_and_wait();
 	recovery_restore_hub();
 }
+
+void lose_release_and_decide(void)
+{
+	int placement = catalog[TILL].placement;
+
+	for (int release = 0; release < 2; release++) {
+		if (release)
+			recovery_back_up_hub();
+		scale(TILL);
+		world_pass_calmly(8);
+		operator_approve(placement);
+		world_pass_calmly(4);
+	}
+	recovery_restore_hub();
+	world_pass_calmly(below(4));
+	recovery_run_command(placement);
+	world_pass_calmly(4);
+}

@@ -16,5 +16,7 @@ void upgrade_at_dawn(void);
 /* The answers in the backup are still fresh after the restore, but a release lies between. */
 void lose_one_release(void);
 void lose_upgrades(void);
+/* The operator does not know of the lost release, so the sites are downgraded. */
+void lose_release_and_decide(void);
 
 #endif

@@ -155,9 +155,8 @@ void helm_note_restore(void)
 	int version = world.model.helm_version + 1, phase = world.model.helm_phase;
 
 	world.is_loss_unnoticed = true;
-	charts[version].waits = false;
-	/* If the sites run a broken version, a repeated upgrade that waits would only time out. */
-	for (int i = version; is_broken(&charts[newest]) && i < newest; i++)
+	/* The manual says to repeat upgrades without --wait. */
+	for (int i = version; i <= newest; i++)
 		charts[i].waits = false;
 	if (phase != UPGRADE && phase != CLEANUP)
 		return;

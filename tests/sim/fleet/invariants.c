@@ -97,11 +97,18 @@ static void check_rollout(const struct sim_controller *controller, int placement
 		check_release(controller, placement, old.current, new.current);
 		note_release(placement, &new);
 	}
+	if (new.lineage.decision.has_restarted &&
+	    !old.lineage.decision.has_restarted &&new.sequence == new.lineage.decision.sequence)
+		world.model.is_stage_approved[placement] = false;
 	for (int stage = 0; stage <= model->has_stages && new.current[0]; stage++) {
+		int slot = stage_slot(placement, stage);
+
 		if (strcmp(passed_revision(&new, placement, stage), new.current) != 0)
 			continue;
-		world.model.passed_release[placement][stage_slot(placement, stage)] =
-			world.model.release[placement];
+		if (strcmp(passed_revision(&old, placement, stage), new.current) != 0 ||
+		    world.model.passed_release[placement][slot] != world.model.release[placement])
+			world.model.passed_ms[placement][slot] = world.now_ms;
+		world.model.passed_release[placement][slot] = world.model.release[placement];
 		if (!strcmp(passed_revision(&old, placement, stage), new.current))
 			continue;
 		world_trace("    %s: stage %d of %s has passed %s", controller->name, stage,
@@ -174,7 +181,7 @@ static void check_fleet_object(const struct sim_controller *controller, int inde
 			       struct bytes value)
 {
 	const struct sim_object old = fleet_object(index), new = object_decode(index, value);
-	int placement = catalog[index].placement, first = index;
+	int placement = catalog[index].placement, first = index, having = 0;
 	struct rollout rollout = hub_rollout(placement);
 
 	while (catalog[first].kind != SIM_NAMESPACE)
@@ -188,6 +195,11 @@ static void check_fleet_object(const struct sim_controller *controller, int inde
 		world_fail("F8", "the fleet's %s is ready before its release", catalog[index].key);
 	for (int stage = 0; stage <= world.model.placements[placement].has_stages; stage++)
 		check_stage_has_passed(controller, placement, stage, rollout.current);
+	EACH_SITE (site)
+		having += !strcmp(end_receipt(&site->twin, placement).revision, rollout.current);
+	if (!having)
+		world_fail("F8", "the fleet's %s is ready, but no site has its release",
+			   catalog[index].key);
 }
 
 void invariants_check_idle(const struct sim_controller *controller)
@@ -323,7 +335,8 @@ void invariants_note_answer(const struct sim_site *site, int placement)
 	if (history->confirmed[placement] == delivered)
 		return;
 	history->confirmed[placement] = delivered;
-	history->holds[placement] = site_held_changes(site) > 0;
+	history->holds[placement] = site->is_old_release ? site_held_changes(site) > 0
+							 : site_holds_for(site, placement);
 	world.result->paths[PATH_HELD_DELIVERY] += history->holds[placement];
 }
 

@@ -54,8 +54,8 @@ const struct readiness *readiness_of(const struct sim_site *site, int placement)
 
 static bool is_proven(const struct receipt *receipt)
 {
-	return receipt->checked_generation == receipt->delivered_generation && !receipt->has_held &&
-	       !receipt->awaited.count;
+	return receipt->checked_generation == receipt->delivered_generation &&
+	       receipt->hold != HOLD_OWN && !receipt->awaited.count;
 }
 
 bool readiness_may_have_failed(const struct sim_controller *controller, const struct sim_site *site,

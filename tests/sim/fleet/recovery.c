@@ -5,6 +5,7 @@
 #include "tests/sim/fleet/controllers.h"
 #include "tests/sim/fleet/helm.h"
 #include "tests/sim/fleet/invariants.h"
+#include "tests/sim/fleet/operator.h"
 #include "tests/sim/fleet/servers.h"
 
 static bool was_rebased[SITES_MAX][PLACEMENTS]; /* since the last restore */
@@ -16,12 +17,35 @@ void recovery_back_up_hub(void)
 	world.backup_model = world.model;
 }
 
+/* Does what `kedge snapshot restore` does to the rollout records. */
+static void hold_rollouts(void)
+{
+	struct workspace work;
+
+	workspace_init(&work);
+	for (int i = 0; i < PLACEMENTS; i++) {
+		struct rollout rollout = hub_rollout(i);
+
+		if (!rollout.current[0])
+			continue;
+		rollout_hold(&rollout);
+		server_put(&world.hub,
+			   workspace_format(&work, FLEET_ROLLOUTS "%s", placement_names[i]),
+			   rollout_write(&work, &rollout));
+		world.model.held_sequence[i] = rollout.sequence;
+		count_path(PATH_HUB_HOLD);
+	}
+	workspace_fini(&work);
+}
+
 void recovery_restore_hub(void)
 {
 	world_trace("  the hub is restored");
 	count_path(PATH_HUB_RESTORE);
 	server_restore(&world.hub, false);
 	world.model = world.backup_model;
+	if (world.restores_hold)
+		hold_rollouts();
 	helm_note_restore();
 	memset(was_rebased, 0, sizeof(was_rebased));
 	invariants_note_restore(NULL);
@@ -39,8 +63,12 @@ void recovery_run_command(int placement)
 		report = fleet_recover(command, placement_names[placement], RECOVER_DECIDES,
 				       message);
 	world_trace("  recover %s: %s", placement_names[placement], report ? "decided" : message);
-	if (report)
+	if (report) {
 		world.model.decided_ms[placement] = world.now_ms;
+		world.model.held_sequence[placement] = 0;
+		if (!hub_rollout(placement).lineage.decision.has_restarted)
+			world.model.first_decided_ms[placement] = world.now_ms;
+	}
 	json_decref(report);
 	fleet_controller_free(command);
 }
@@ -54,6 +82,10 @@ void recovery_check_delivery(const struct delivery *delivery)
 		world.model.values_ms[site->index][delivery->placement] = delivery->after.values_ms;
 	if (!delivery->name[0])
 		return; /* The operator has asked for the removal. */
+	if (!delivery->before.applying[0] && !delivery->is_rollback && delivery->goal.sequence &&
+	    delivery->goal.sequence <= world.model.held_sequence[delivery->placement])
+		delivery_fail(delivery, "F12", "begins a release of the backup without a decision",
+			      "");
 	if (is_lost(delivery->placement, &delivery->before))
 		delivery_fail(delivery, "F12", "changes a site that is ahead", "");
 	/* A rebase may be on its way to the site, or the site's own restore on its way here. */

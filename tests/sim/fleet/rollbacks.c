@@ -80,6 +80,7 @@ static void check_rollback(const struct delivery *delivery, const struct course 
 		delivery_fail(delivery, "F15", "rolls back although data may have been migrated",
 			      "");
 	count_path(PATH_ROLLBACK);
+	world.result->paths[PATH_ROLLBACK_BESIDE_HOLD] += site_held_changes(delivery->site) > 0;
 }
 
 static bool is_in_twin(const struct course *course, const struct receipt *receipt)
@@ -165,10 +166,10 @@ void rollbacks_note_idle(const struct sim_controller *controller)
 		}
 }
 
-static bool is_reachable(const struct sim_site *site)
+static bool is_reachable(const struct sim_site *site, int placement)
 {
 	return !site->is_cut && !site->is_stalled && !site->is_manager_down &&
-	       site->minor == FLEET_MINOR && !site_held_changes(site) &&
+	       site->minor == FLEET_MINOR && !site_holds_for(site, placement) &&
 	       world.model.sites[site->index].window.kind != NEVER &&
 	       !invariants_may_be_blocked(site) && world.controllers[0].controller &&
 	       !world.controllers[0].is_lagging;
@@ -203,7 +204,8 @@ static bool must_roll_back(const struct sim_site *site, int placement)
 	       good_image != image &&
 	       !course->path[course->length - 1]->was_ready_at[site->index] &&
 	       !has_migrated_since(course, course->proven - 1) &&
-	       !may_be_obsolete(course, course->path[course->proven - 1]) && is_reachable(site);
+	       !may_be_obsolete(course, course->path[course->proven - 1]) &&
+	       is_reachable(site, placement);
 }
 
 void rollbacks_check_progress(void)

@@ -517,6 +517,38 @@ static bool take_held_key(void *context, struct bytes name, struct bytes value)
 	return held->count < HELD_MAX;
 }
 
+/* An object that may have moved counts for the Placement that has it in the twin. */
+static bool may_concern(const struct sim_site *site, struct bytes key, int placement)
+{
+	const char *text = (const char *)key.data;
+	struct sim_object object;
+
+	slice_skip(&key, "/registry/");
+	if (object_index(key) < 0 || !catalog[object_index(key)].is_movable)
+		return strstr(text, placement_names[placement]) != NULL;
+	object = end_object(&site->twin, object_index(key));
+	if (!object.exists)
+		object = end_object(&site->edge, object_index(key));
+	return object.is_moved == (placement != catalog[object_index(key)].placement);
+}
+
+bool site_holds_for(const struct sim_site *site, int placement)
+{
+	struct space_reader reader = engine_reader(site->edge.engine, site->server.reader);
+	struct held_keys held = {.count = 0};
+	bool holds = false;
+
+	if (!site_held_changes(site))
+		return false;
+	workspace_init(&held.work);
+	must(engine_records(&reader, RECORD_HELD, BYTES_LITERAL(""), take_held_key, &held),
+	     "engine_records");
+	for (size_t i = 0; i < held.count; i++)
+		holds |= may_concern(site, held.keys[i], placement);
+	workspace_fini(&held.work);
+	return holds;
+}
+
 static void on_verdict(void *context, enum err e, const enum err *results)
 {
 	(void)context;

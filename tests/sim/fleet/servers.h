@@ -33,6 +33,8 @@ struct sim_object end_object(const struct link_end *end, int index);
 struct receipt end_receipt(const struct link_end *end, int placement);
 
 int64_t site_held_changes(const struct sim_site *site);
+/* Whether one of the held changes is of this Placement. */
+bool site_holds_for(const struct sim_site *site, int placement);
 void site_approve_held_changes(struct sim_site *site);
 
 #endif

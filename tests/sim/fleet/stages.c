@@ -52,7 +52,8 @@ bool may_hold_delivery(const struct sim_site *site, int placement, const struct 
 {
 	const struct site_history *history = &histories[site->index];
 
-	return history->holds[placement] && site_held_changes(site) &&
+	return history->holds[placement] &&
+	       (site->is_old_release ? site_held_changes(site) : site_holds_for(site, placement)) &&
 	       history->confirmed[placement] == receipt->delivered_generation;
 }
 
@@ -93,7 +94,9 @@ struct stage_truth count_stage(const struct sim_controller *controller, int plac
 			   revision) != 0)
 			continue;
 		if (record->health == HEALTH_READY) {
-			bool is_ready = !world.model.sites[site->index].held &&
+			bool is_ready = !receipt->hold &&
+					(receipt->attributes_holds ||
+					 !world.model.sites[site->index].held) &&
 					!may_hold_delivery(site, placement, receipt);
 
 			truth.ready += is_ready;

@@ -304,7 +304,7 @@ static void change_version(void)
 /* --- choosing steps --------------------------------------------------------------------------- */
 
 /* In runs with Helm, no step destroys the data of a site, so each hook must run exactly once. */
-enum step_runs { ALL_RUNS, UNATTENDED, WITH_HELM, WITHOUT_HELM, UNATTENDED_HELM };
+enum step_runs { ALL_RUNS, UNATTENDED, WITH_HELM, WITHOUT_HELM, UNATTENDED_HELM, WITH_HOLD };
 
 /* A run leaves out each optional kind half of the time, so that the others reach deeper states. */
 static const struct {
@@ -354,6 +354,7 @@ static const struct {
 	{upgrade_at_dawn, 2, true, UNATTENDED_HELM},
 	{upgrade_chart, 12, false, WITH_HELM},
 	{wait_calmly, 3, false, WITH_HELM},
+	{lose_release_and_decide, 1, false, WITH_HOLD},
 };
 
 #define REVEALING_WEIGHT 40
@@ -366,6 +367,7 @@ static void (*const revealing[FLEET_MISTAKE_COUNT + 1])(void) = {
 	[FLEET_MISTAKE_TWO_OWNERS] = move_object,
 	[FLEET_MISTAKE_NO_CAS] = change_object,
 	[FLEET_MISTAKE_NO_FENCE] = change_object,
+	[FLEET_MISTAKE_NO_RESTART] = lose_release_and_decide,
 	[FLEET_MISTAKE_PRUNE_UNAPPROVED] = delete_object,
 	[FLEET_MISTAKE_STEP_BACK] = relabel_some_site,
 	[FLEET_MISTAKE_RECREATE_BY_UID] = delete_object,
@@ -388,6 +390,7 @@ void steps_choose_run(void)
 		world.has_kubelets = world.plan->seed % 3 == 1;
 		world.is_unattended = world.plan->seed % 2 == 0;
 		world.has_helm = world.plan->seed % 5 >= 3;
+		world.restores_hold = world.plan->seed % 7 < 3;
 	}
 	world.has_kubelets |= sought == FLEET_MISTAKE_NO_DOWNLOAD;
 	for (size_t i = 0; i < KINDS; i++)
@@ -399,8 +402,12 @@ void steps_choose_run(void)
 
 void steps_begin(void)
 {
-	const bool applies[] = {true, world.is_unattended, world.has_helm, !world.has_helm,
-				world.is_unattended && world.has_helm};
+	const bool applies[] = {true,
+				world.is_unattended,
+				world.has_helm,
+				!world.has_helm,
+				world.is_unattended && world.has_helm,
+				world.restores_hold};
 	bool has_windows = world.is_unattended && one_in(3);
 
 	for (size_t i = 0; i < KINDS; i++) {

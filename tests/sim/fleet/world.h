@@ -52,12 +52,14 @@
 	X(SKIP, "stages that were told to skip absent sites") \
 	X(RELAPSED, "failures of a site that had been ready") \
 	X(ROLLBACK, "rollbacks") \
+	X(ROLLBACK_BESIDE_HOLD, "rollbacks at a site that held changes") \
 	X(EXPECTED, "rollbacks that had to happen") \
 	X(RETRY, "rejected releases that a reset tried again") \
 	X(JOB, "Jobs and hooks that ran") \
 	X(REPLAY, "deliveries of a missed hook") \
 	X(REPLAY_UNDONE, "rollbacks on the way to a missed hook") \
 	X(HUB_RESTORE, "restores of the hub") \
+	X(HUB_HOLD, "rollouts that a restore put on hold") \
 	X(REPEATED, "sites whose lost release was repeated") \
 	X(DECIDED, "sites that a decision took off a lost release") \
 	X(SITE_RESTORE, "restores of a site")
@@ -178,10 +180,13 @@ struct hub_model {
 	char approved_removals[PLACEMENTS][REVISION_NAME_BYTES];
 	bool is_stage_approved[PLACEMENTS];
 	int64_t decided_ms[PLACEMENTS];		  /* by `kedge fleet recover` */
+	int64_t first_decided_ms[PLACEMENTS];	  /* the same, without mere repetitions */
+	int64_t held_sequence[PLACEMENTS];	  /* the last release that needs that decision */
 	int64_t values_ms[SITES_MAX][PLACEMENTS]; /* of the last delivery that changed values */
 	int64_t released_ms[PLACEMENTS];
 	int release[PLACEMENTS];	   /* the number of the current one */
 	int passed_release[PLACEMENTS][3]; /* by stage_slot() */
+	int64_t passed_ms[PLACEMENTS][3];  /* likewise */
 	bool skips_away[PLACEMENTS][3];	   /* likewise */
 	char urgent[PLACEMENTS][REVISION_NAME_BYTES];
 	struct release releases[PLACEMENTS][RELEASES_MAX]; /* by their numbers */
@@ -226,6 +231,7 @@ struct world {
 	bool has_kubelets;	/* Only then do Placements have spec.images. */
 	bool is_unattended;	/* Only then are there windows, rollbacks and relapses. */
 	bool has_helm;		/* Only Helm changes the first Placement's objects. */
+	bool restores_hold;	/* Otherwise they stand for those of an etcd, without --hold. */
 	bool is_loss_unnoticed; /* Nobody repeats the upgrades that a restore has lost. */
 	int64_t last_fault_ms;	/* when a request last failed or was disturbed */
 	int64_t changed_ms;	/* when the operator last changed an object of the fleet */

@@ -188,7 +188,7 @@ static inline void hub_answer(struct kv kv)
 		workspace_field(&work, STATUS,
 				workspace_number(&work, OBSERVED_GENERATION, receipt.generation)));
 	value = stored_edit_finish(&edit);
-	hub_put((const char *)kv.key.data, receipt_write_check(&work, &receipt, value, false));
+	hub_put((const char *)kv.key.data, receipt_write_check(&work, &receipt, value));
 }
 
 /* Returns whether the controller has more to do. */

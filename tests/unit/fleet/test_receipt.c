@@ -154,10 +154,27 @@ static void a_site_is_ready_only_after_a_check_of_this_delivery(void **state)
 	facts.now_ms += 2 * DEADLINE_MS;
 	assert_int_equal(delivery_state_of(&facts), DELIVERY_FAILED);
 	receipt.checked_generation++;
-	receipt.has_held = true;
+	receipt.hold = HOLD_UNATTRIBUTED;
 	assert_int_equal(delivery_state_of(&facts), DELIVERY_HELD);
-	receipt.has_held = false;
+	receipt.hold = HOLD_NONE;
 	assert_int_equal(delivery_state_of(&facts), DELIVERY_READY);
+}
+
+static void the_hold_of_another_placement_does_not_count(void **state)
+{
+	struct receipt receipt = delivered;
+	struct delivery_facts facts = facts_of(&receipt);
+
+	(void)state;
+	facts.has_held_changes = receipt.attributes_holds = true;
+	assert_int_equal(delivery_state_of(&facts), DELIVERY_READY);
+	receipt.checked_generation--;
+	assert_int_equal(delivery_state_of(&facts), DELIVERY_PROGRESSING);
+	facts.revision = "b";
+	facts.download = DOWNLOAD_RUNNING;
+	assert_int_equal(delivery_state_of(&facts), DELIVERY_DOWNLOADING);
+	receipt.hold = HOLD_OWN;
+	assert_int_equal(delivery_state_of(&facts), DELIVERY_HELD);
 }
 
 /* A site's apiserver rewrites the receipt as JSON if --storage-media-type says so. */
@@ -174,12 +191,15 @@ static void a_receipt_that_is_stored_as_json_can_be_checked(void **state)
 	(void)state;
 	assert_true(receipt_read(&work, value, &receipt));
 	assert_false(receipt_is_checked(&receipt));
-	for (int has_held = 1; has_held >= 0; has_held--) {
-		value = receipt_write_check(&work, &receipt, value, has_held);
+	for (int hold = HOLD_OWN; hold >= HOLD_NONE; hold--) {
+		receipt.hold = (enum receipt_hold)hold;
+		receipt.attributes_holds = hold != HOLD_UNATTRIBUTED;
+		value = receipt_write_check(&work, &receipt, value);
 		assert_true(receipt_read(&work, value, &receipt));
 		assert_true(receipt_confirms(&receipt, "a"));
 		assert_true(receipt_is_checked(&receipt));
-		assert_int_equal(receipt.has_held, has_held);
+		assert_int_equal(receipt.hold, hold);
+		assert_int_equal(receipt.attributes_holds, hold != HOLD_UNATTRIBUTED);
 	}
 }
 
@@ -194,6 +214,7 @@ int main(void)
 		cmocka_unit_test(silence_after_a_delivery_fails_at_the_deadline),
 		cmocka_unit_test(a_confirmed_site_is_judged_by_its_objects),
 		cmocka_unit_test(a_site_is_ready_only_after_a_check_of_this_delivery),
+		cmocka_unit_test(the_hold_of_another_placement_does_not_count),
 		cmocka_unit_test(a_receipt_that_is_stored_as_json_can_be_checked),
 	};
 

@@ -351,6 +351,62 @@ static void a_hold_stops_the_rollout_of_the_backup(void **state)
 	fleet_controller_free(command);
 }
 
+static void put_stages(const char *canary, const char *rest)
+{
+	put_site("berlin", "'labels':{'canary':'yes'}", "twin");
+	put_placement("shop", TEXT("'siteSelector':{},'stages':[{'name':'canary','siteSelector':{"
+				   "'matchLabels':{'canary':'yes'}}%s},{'name':'rest'%s}]",
+				   canary, rest));
+	pass(SETTLE_S);
+}
+
+static void the_deliveries_of_a_decision_follow_the_stages(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	put_stages("", "");
+	back_up();
+	set_app(2);
+	pass(SETTLE_S);
+	restore();
+	put_stages(",'soak':'1m'", ",'approval':'Manual'");
+	recover(RECOVER_DECIDES);
+	assert_ready(AT_BERLIN, "1", "");
+	assert_string_equal(status("phase"), "Soaking");
+	pass(60);
+	recover(RECOVER_DECIDES); /* A repetition does not start the soak time again. */
+	assert_string_equal(status("phase"), "NeedsApproval");
+	assert_contains(site_summary("oslo"), "has not opened the site's stage");
+	assert_string_equal(app_at(AT_OSLO), "2");
+	assert_true(approve());
+	pass(SETTLE_S);
+	assert_ready(AT_OSLO, "1", "");
+	/* A decision that changes no site needs no second approval. */
+	recover(RECOVER_DECIDES);
+	assert_string_equal(status("phase"), "Complete");
+}
+
+static void the_status_of_a_site_that_is_ahead_is_not_copied(void **state)
+{
+	const char *web = "deployments/shop/web";
+
+	(void)state;
+	begin_with_backup();
+	set_app(2);
+	for (int site = AT_BERLIN; site <= AT_OSLO; site++)
+		hub_put(TEXT("%s%s", registries[site], web),
+			object_of("Deployment", SITE_UID, "'generation':1,",
+				  "'spec':{'replicas':1},'status':{'observedGeneration':1,"
+				  "'updatedReplicas':1,'availableReplicas':1}"));
+	restore();
+	hub_put(TEXT(FLEET_OBJECTS "%s", web),
+		object_of("Deployment", FLEET_UID, "'generation':1,", "'spec':{'paused':true}"));
+	pass(2 * SETTLE_S);
+	assert_string_equal(status("phase"), "NeedsRecovery");
+	assert_string_equal(
+		field_of(hub_get(TEXT(FLEET_OBJECTS "%s", web)), "status.availableReplicas"), "");
+}
+
 static void a_restored_site_is_updated_again(void **state)
 {
 	(void)state;
@@ -409,6 +465,8 @@ int main(void)
 		cmocka_unit_test(a_new_receipt_does_not_displace_that_of_the_site),
 		cmocka_unit_test(a_site_keeps_values_that_the_hub_has_lost),
 		cmocka_unit_test(a_hold_stops_the_rollout_of_the_backup),
+		cmocka_unit_test(the_deliveries_of_a_decision_follow_the_stages),
+		cmocka_unit_test(the_status_of_a_site_that_is_ahead_is_not_copied),
 		cmocka_unit_test(a_restored_site_is_updated_again),
 		cmocka_unit_test(a_nonsense_receipt_stops_only_its_site),
 		cmocka_unit_test(a_trail_that_an_older_hub_did_not_extend_is_ignored),

@@ -65,6 +65,50 @@ static void a_rollback_deletes_nothing_and_keeps_the_stage_halted(void **state)
 	assert_string_equal(status("phase"), "Complete");
 }
 
+static void report_hold(enum receipt_hold hold)
+{
+	struct bytes value = hub_get(BERLIN RECEIPT_KEYS "shop");
+	struct receipt receipt;
+
+	assert_true(receipt_read(&work, value, &receipt));
+	receipt.hold = hold;
+	hub_put(BERLIN RECEIPT_KEYS "shop", receipt_write_check(&work, &receipt, value));
+}
+
+static void only_a_hold_of_the_placement_itself_delays_a_rollback(void **state)
+{
+	(void)state;
+	put_stages("", ROLL_BACK);
+	release("bad");
+	report_hold(HOLD_OWN);
+	pass(2 * UNDONE_S);
+	assert_refused("waits, because changes of this Placement are pending");
+	report_hold(HOLD_UNATTRIBUTED);
+	pass(UNDONE_S);
+	assert_true(has_image(BERLIN WEB, "1"));
+}
+
+static void put_hook_setting(const char *name, const char *events, const char *value)
+{
+	hub_put(TEXT(FLEET_OBJECTS "configmaps/shop/%s", name),
+		config_map(new_uid(), TEXT("'annotations':{'helm.sh/hook':'%s'},", events),
+			   TEXT("'v':'%s'", value)));
+}
+
+static void a_rollback_restores_configuration_that_is_a_hook(void **state)
+{
+	(void)state;
+	put_hook_setting("hooked", "pre-install,pre-upgrade", "1");
+	put_stages("", ROLL_BACK);
+	pass(2 * SETTLE_S);
+	put_hook_setting("hooked", "pre-install,pre-upgrade", "2");
+	release("bad");
+	assert_string_equal(field_of(hub_get(BERLIN "configmaps/shop/hooked"), "data.v"), "2");
+	pass(UNDONE_S);
+	assert_berlin("RolledBack");
+	assert_string_equal(field_of(hub_get(BERLIN "configmaps/shop/hooked"), "data.v"), "1");
+}
+
 static void an_open_stage_does_not_try_again(void **state)
 {
 	(void)state;
@@ -258,6 +302,9 @@ int main(void)
 		cmocka_unit_test_setup(nothing_is_rolled_back_by_default, begin_web),
 		cmocka_unit_test_setup(a_rollback_deletes_nothing_and_keeps_the_stage_halted,
 				       begin_web),
+		cmocka_unit_test_setup(only_a_hold_of_the_placement_itself_delays_a_rollback,
+				       begin_web),
+		cmocka_unit_test_setup(a_rollback_restores_configuration_that_is_a_hook, begin_web),
 		cmocka_unit_test_setup(an_open_stage_does_not_try_again, begin_web),
 		cmocka_unit_test_setup(a_reset_tries_again_once, begin_web),
 		cmocka_unit_test_setup(reverting_the_manifests_ends_the_halt, begin_web),

@@ -184,6 +184,36 @@ static void only_a_pod_whose_deletion_helps_is_named(void **state)
 	assert_string_equal(named_pod(), "db-1");
 }
 
+static void put_event(const char *name, const char *uid, const char *time)
+{
+	hub_put(TEXT(BERLIN "events/shop/db.%s", name),
+		JSON("{'apiVersion':'v1','kind':'Event','metadata':{},'involvedObject':{'uid':'%s'}"
+		     ","
+		     "'reason':'FailedCreate','message':'refusal %s','lastTimestamp':'%s'}",
+		     uid, name, time));
+}
+
+static void a_refused_pod_is_explained_in_the_words_of_the_site(void **state)
+{
+	const char *web = "deployments/shop/web", *uid;
+
+	(void)state;
+	begin_with(web, "apps", "Deployment", "");
+	set_field(TEXT(BERLIN "%s", web), "status",
+		  "'observedGeneration':1,'conditions':[{'type':'ReplicaFailure','status':'True',"
+		  "'message':'violates PodSecurity'}]");
+	assert_contains(site_summary("berlin"), "has not become ready yet: violates PodSecurity");
+
+	begin_with(DATABASE, "apps", "StatefulSet", "");
+	set_field(BERLIN DATABASE, "status", "'observedGeneration':1");
+	uid = field_of(hub_get(BERLIN DATABASE), "metadata.uid");
+	put_event("old", uid, "1970-01-01T00:00:00Z");
+	put_event("foreign", "other", "2999-01-01T00:00:00Z");
+	assert_contains(site_summary("berlin"), "0 of 1 replicas");
+	put_event("current", uid, "2999-01-01T00:00:00Z");
+	assert_contains(site_summary("berlin"), "refusal current");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -193,6 +223,7 @@ int main(void)
 			a_status_that_a_rule_accepts_is_copied_with_the_generation_of_the_fleet),
 		cmocka_unit_test(a_late_delivery_still_gives_the_controllers_time_to_react),
 		cmocka_unit_test(only_a_pod_whose_deletion_helps_is_named),
+		cmocka_unit_test(a_refused_pod_is_explained_in_the_words_of_the_site),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);
