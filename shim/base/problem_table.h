@@ -81,6 +81,11 @@ enum severity {
 	X(SITE_DUPLICATE, "KedgeSiteDuplicate", CRITICAL, \
 	  "`kedge status` at the hub shows its address. Shut it down, or run `kedge status` on " \
 	  "it for the remedy. This problem ends 30 minutes after its last attempt to connect.") \
+	X(SITE_UNKNOWN, "KedgeSiteUnknown", WARNING, \
+	  "Run `kedge status` at the site; it shows how to get and use a new token.") \
+	X(FLEET_ON_HOLD, "KedgeFleetOnHold", WARNING, \
+	  "Repeat the releases and withdrawals that the backup lacks. Then run `kedge fleet " \
+	  "recover`, check its list, and run `kedge fleet recover --yes`.") \
 	X(SITE_NOT_RENEWED, "KedgeSiteNotRenewed", WARNING, \
 	  "Check that the site connects, and that its clock is right. Its log says why a " \
 	  "renewal fails.") \

@@ -7,6 +7,7 @@
 #include "shim/snapshot/restore.h"
 
 #include "shim/base/plural.h"
+#include "shim/snapshot/amend.h"
 #include "shim/snapshot/bolt_format.h"
 #include "shim/snapshot/etcd_snapshot.h"
 #include "shim/store/files/adopt.h"
@@ -342,6 +343,8 @@ static enum err restore_into(struct snapshot *snapshot, const char *data_dir,
 	if (e)
 		return e;
 	e = copy_into(snapshot, &data.file.conn, how->keeps_history, problem);
+	if (!e && how->amendment)
+		e = amend_rows(&data.file.conn, how->amendment, &beginning.head);
 	if (!e)
 		e = conn_setting_set(&data.file.conn, SETTING_RESTORED, beginning.source);
 	if (!e && how->rolls_back)

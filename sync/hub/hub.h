@@ -12,6 +12,7 @@
 #include "sync/hub/etcd/hub_etcd.h"
 #include "sync/hub/fleet.h"
 #include "sync/hub/recovery.h"
+#include "sync/hub/restored.h"
 #include "sync/hub/site_records.h"
 #include "sync/hub/witness_requests.h"
 
@@ -25,6 +26,7 @@ struct sync_hub {
 	struct cards cards;
 	struct advertise advertise;
 	struct revocations_retry revocations_retry;
+	struct restored_hub restored;
 	struct site_records *records; /* NULL before sites_open() */
 	json_t *report_rates;	      /* private to site_reports.c */
 	sync_witness_fn *witness;     /* NULL: this hub is not a witness */

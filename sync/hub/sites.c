@@ -113,6 +113,7 @@ void sites_tick(struct sync_hub *hub)
 	removed_sites_tick(hub);
 	hub_etcd_tick(hub->etcd, hub->fleet->ticks, hub->fleet->count);
 	recovery_tick(hub);
+	restored_tick(hub);
 }
 
 /* The folder is there and locked by now. */
@@ -121,6 +122,7 @@ enum err sites_open(struct sync_hub *hub, char problem[SYNC_PROBLEM_BYTES])
 	enum err e =
 		enrol_hub_open(hub->daemon->data_dir, daemon_wall_s(), &hub->daemon->hub, problem);
 
+	hub->restored = (struct restored_hub){0}; /* A pair's member may have a new database. */
 	if (!e)
 		e = hub_etcd_open(hub->etcd, problem);
 	if (!e)
@@ -166,6 +168,7 @@ enum link_verdict sites_authenticate(struct sync_hub *hub, const struct link_pee
 	if (!enrol_hub_check(hub->daemon->hub, peer->name, peer->serial, ret_site, why)) {
 		bool is_uncertain = sites_may_lack(hub, peer->name);
 
+		restored_note_refusal(hub, peer->name);
 		if (is_uncertain)
 			snprintf(why, LINK_PROBLEM_BYTES,
 				 "this hub has not read the current list of sites from its etcd");

@@ -100,11 +100,19 @@ static void add_site(const struct fleet *fleet, const struct fleet_site *site,
 	problems_fini(&found);
 }
 
+/* A hub does not send these to its sites, which can do nothing about them. */
+static void add_for_operator(struct sync_daemon *daemon, struct problems *problems)
+{
+	if (!sync_daemon_is_elsewhere(daemon))
+		restored_add_problems(&service_of(daemon)->hub, problems);
+}
+
 /* With one round for each severity, a full collection omits the least severe problems. */
 void sync_problems_add_sites(struct sync_daemon *daemon, struct problems *problems)
 {
 	const struct fleet *fleet = &service_of(daemon)->fleet;
 
+	add_for_operator(daemon, problems);
 	for (enum severity severity = SEVERITY_CRITICAL; severity < SEVERITY_INFO; severity++)
 		for (size_t i = 0; i < fleet->count; i++)
 			add_site(fleet, &fleet->sites[i], severity, problems);
@@ -122,6 +130,7 @@ void sync_problems_tick(struct sync_daemon *daemon)
 	problems_init(&problems, PROBLEMS_NAMES_ONLY);
 	sync_problems_add_own(daemon, &problems);
 	service->own_problems = problems_summarize(&problems);
+	add_for_operator(daemon, &problems);
 	if (!daemon->is_hub && service->fleet.count)
 		site_problems_add_link(service->fleet.sites, &problems);
 	pthread_mutex_lock(&service->lock);

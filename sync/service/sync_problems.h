@@ -10,7 +10,8 @@
 
 /* Adds the problems of this server itself, such as those of a hub's etcd. */
 void sync_problems_add_own(struct sync_daemon *daemon, struct problems *problems);
-/* Adds the problems of all sites of a hub, or of a site's hub, except for their notices. */
+/* Adds the problems of all sites of a hub, or of a site's hub, except for their notices.
+ * At a hub, these include what a restore has left for the operator. */
 void sync_problems_add_sites(struct sync_daemon *daemon, struct problems *problems);
 
 /* Renews the next two summaries. */

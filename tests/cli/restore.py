@@ -11,9 +11,10 @@ import sys
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import Skipped, eventually, require  # noqa: E402
 from machines import (PREFIX, TWIN, Etcd, Member, becomes_healthy, hub_and_site, run_all, single,  # noqa: E402
-                      start_hub, status)
+                      start_hub, status, values)
 
 CONTROLLER_KEY = "/registry/serviceaccounts/kube-system/default"
+ROLLOUTS = "/sites.fleet/rollouts/"
 STOPPED = "--peer-is-stopped"
 
 
@@ -143,6 +144,40 @@ def site_or_hub(site, role):
     replicate(shop, hub, "newer")
     eventually("the later write returns", lambda: PREFIX + "new" in shop.keys() and TWIN + PREFIX + "new" in hub.keys())
     becomes_healthy(hub, shop)
+
+
+def hub_with_placement(site, flag):
+    hub, shop = hub_and_site(site)
+    hub.put("/sites.fleet/registry/kedge.dev/placements/shop", '{"metadata":{},"spec":{"siteSelector":{}}}')
+    for name in ("shop", "deleted"):
+        hub.put(ROLLOUTS + name, json.dumps({"current": "0" * 10, "sequence": 7, "stages": []}))
+    replicate(shop, hub, "old")
+    snapshot = save(hub)
+    files = site.directory / "hub-files"
+    shutil.copytree(hub.directory / "sync", files)
+    late = Member(site, "late")
+    hub.invite(late, "late")
+    late.start()
+    becomes_healthy(hub)
+    hub.stop()
+    shutil.rmtree(hub.directory / "sync" if flag == "--replace" else hub.directory)
+    notes = hub.ask("snapshot", "restore", snapshot, flag)["notes"]
+    require("the restore says that delivery is on hold", any("kedge fleet recover" in note for note in notes))
+    shutil.copytree(files, hub.directory / "sync", dirs_exist_ok=True)
+    hub.start()
+
+    def says(alert):
+        return " ".join(problem["says"] for problem in status(hub).get("problems", []) if problem["alert"] == alert)
+    eventually("the hub reports the hold", lambda: "1 Placement " in says("KedgeFleetOnHold"))
+    require("the record has it", json.loads(values(hub, ROLLOUTS)["shop"])["held"] == 7)
+    eventually("the hub names the site that joined later", lambda: "site late " in says("KedgeSiteUnknown"))
+    replicate(shop, hub, "new")
+    becomes_healthy(shop)
+    hub.put(ROLLOUTS + "shop", json.dumps({"current": "0" * 10, "sequence": 7, "stages": []}))
+    late.stop()
+    late.must("join", "--replace", hub.ask("site", "add", "late", "--address", hub.sync_address)["token"])
+    late.start()
+    becomes_healthy(hub, late)
 
 
 def foreign(site):
@@ -331,7 +366,8 @@ def import_in_place(site):
 if __name__ == "__main__":
     SCENARIOS = ["pair:first", "pair:second", "controllers", "server", "damaged:missing", "damaged:0",
                  "damaged:8192", "site_or_hub:site", "site_or_hub:hub", "foreign", "replaced_machine",
-                 "import_in_place", "before_the_join",
+                 "import_in_place", "before_the_join", "hub_with_placement:--replace",
+                 "hub_with_placement:--keep-history",
                  *(f"paired:{role}:{which}" for role in ("site", "hub") for which in ("leader", "follower")),
                  *(f"lost_identity:{role}" for role in ("site", "hub", "pair")),
                  *(f"interrupted:{kind}:{call}" for kind in ("single", "pair")

@@ -13,6 +13,8 @@
 #include "shim/snapshot/input_file.h"
 #include "shim/snapshot/restore.h"
 #include "shim/store/files/data_files.h"
+#include "sync/fleet/layout.h"
+#include "sync/hub/restored.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -38,6 +40,10 @@ static const char start_order[] =
 	"Start this member first, and then the other one. That member saves its database to a "
 	"file, and takes the restored one.";
 
+static const char fleet_is_held[] =
+	"Fleet delivery is on hold, because the snapshot may have releases that you have withdrawn "
+	"since. When the hub runs and its sites have reconnected, run `kedge fleet recover`.";
+
 struct restore_notes {
 	const char *list[NOTES_MAX];
 	size_t count;
@@ -56,6 +62,8 @@ static void collect_notes(const struct in_place_restore *restore, bool is_in_pla
 		notes->list[notes->count++] = restart_at_sites;
 	if (is_in_place && roles.is_member)
 		notes->list[notes->count++] = start_order;
+	if (restore->how.amendment->count)
+		notes->list[notes->count++] = fleet_is_held;
 	if (!missing)
 		return;
 	snprintf(notes->identity, sizeof(notes->identity),
@@ -168,12 +176,14 @@ static int restore_and_report(const struct invocation *call, struct in_place_res
 int snapshot_restore_run(const struct invocation *call)
 {
 	const char *policy = invocation_text(call, "--policy"), *mistake = check_usage(call);
+	struct restore_amendment hold = {.prefix = FLEET_ROLLOUTS, .change = restored_hold_rollout};
 	struct location location = {0};
 	struct in_place_restore restore = {
 		.data_dir = location.data_dir,
 		.how = {.bump_revision = invocation_number(call, "--bump-revision"),
 			.rolls_back = policy && !strcmp(policy, "rollback"),
-			.keeps_history = invocation_has(call, "--keep-history")},
+			.keeps_history = invocation_has(call, "--keep-history"),
+			.amendment = &hold},
 		.is_peer_stopped = invocation_has(call, "--peer-is-stopped"),
 		.is_dry_run = invocation_has(call, "--dry-run"),
 	};

@@ -249,7 +249,8 @@ const struct command twin_commands[] = {
 			    "kedge fleet recover --yes",
 		.flags = FLAGS(SWITCH("--hold",
 				      "Deliver no release of the backup until --yes. Use it "
-				      "before you start kedge fleet serve on a restored hub."),
+				      "before you start kedge fleet serve on a restored etcd. "
+				      "kedge snapshot restore does this by itself."),
 			       SWITCH("--yes", "Deliver the present objects to these sites, and to "
 					       "those that return later."),
 			       SWITCH("--skip-hooks", "Do not run the Helm hooks that have been "
