@@ -26,11 +26,12 @@ trap 'exit 130' INT TERM HUP
 
 b64() { printf %s "$1" | base64 -w0; }
 
-# Each site has a Placement and a namespace of its own name.
-put_object() { # KEY JSON
-	curl -fs "$ETCDCTL_ENDPOINTS/v3/kv/put" >/dev/null \
-		-d "{\"key\": \"$(b64 "/sites.fleet/registry/$1")\", \"value\": \"$(b64 "$(jq -c . <<<"$2")")\"}"
+put_key() { # KEY JSON
+	curl -fs "$ETCDCTL_ENDPOINTS/v3/kv/put" >/dev/null -d "{\"key\": \"$(b64 "$1")\", \"value\": \"$(b64 "$(jq -c . <<<"$2")")\"}"
 }
+
+# Each site has a Placement and a namespace of its own name.
+put_object() { put_key "/sites.fleet/registry/$1" "$2"; } # KEY JSON
 
 put_secret() { # SITE VALUE
 	put_object "secrets/$1/pin" "{\"kind\": \"Secret\", \"apiVersion\": \"v1\", \"metadata\": {\"name\": \"pin\",
@@ -69,5 +70,18 @@ for pin in 1234 5678; do
 		check "the rollout to $site completes" eventually prints Complete status "$site" .phase
 	done
 done
+
+put_object kedge.dev/placements/other '{"metadata": {"name": "other", "generation": 1},
+	"spec": {"siteSelector": {"matchLabels": {"name": "current"}}}}'
+put_secret current 9012
+check "the site holds a change of one Placement" eventually prints 1 status current .sites.held
+put_object configmaps/other/a '{"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "a", "namespace": "other",
+	"uid": "00000000-0000-4000-8000-000000000002"}}'
+check "another Placement completes there" eventually prints Complete status other .phase
+put_key /sites/current/registry/secrets/unplaced/a '{"kind": "Secret", "apiVersion": "v1", "metadata": {"name": "a",
+	"namespace": "unplaced", "uid": "00000000-0000-4000-8000-000000000003"}}'
+check "a change of no Placement holds it too" eventually prints 1 status other .sites.held
+check "the site approves both" "$kedge" pending approve --all --data-dir "$work/current/data"
+for name in current other; do check "$name is complete again" eventually prints Complete status $name .phase; done
 for server in hub "${!programs[@]}"; do check "$server has no conflicts" prints 0 conflicts "$server"; done
 finish
