@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/snapshot/amend.h"
 
-#include "shim/base/buffer.h"
 #include "shim/snapshot/records.h"
 
 static enum err amend_row(struct conn *conn, struct restore_amendment *amendment, int64_t number,

@@ -26,8 +26,6 @@
 #define STORE_LOCK_NAME "kedge.lock"
 
 struct store;
-struct buffer;
-struct store_reader;
 
 /* Sync's eager stamping, on the writer.  in_scope() says by which rule a key is stamped, NULL: not
  * at all.  stamp() is called while a local write to such a key is applied, with the rule, and it
@@ -285,22 +283,12 @@ enum err store_snapshot_status(const char *path, struct snapshot_status *ret_sta
 /* A snapshot of a data directory, whose server may be running, without asking that server. */
 enum err store_snapshot_save(const char *data_dir, const char *path,
 			     char problem[STORE_PROBLEM_BYTES]);
-#define AMENDMENT_BYTES_MAX (64 * 1024 * 1024) /* of one value */
-
-/* Changes the keys below a prefix, which must not replicate, as part of a restore. */
-struct restore_amendment {
-	const char *prefix;
-	/* Appends the new value, or nothing if the key stays as it is. */
-	enum err (*change)(struct bytes value, struct buffer *ret_value);
-	int64_t count; /* of the changed keys; the restore sets it */
-};
-
 struct restore_how {
 	int64_t bump_revision; /* 0: a billion, so that no informer mistakes the old data for new */
 	int64_t above_revision; /* The bump starts here if the snapshot has a lower revision. */
 	bool rolls_back;	/* see store_rolls_back() */
 	bool keeps_history; /* ... and revision: for a store whose clients are to notice nothing */
-	struct restore_amendment *amendment; /* or NULL */
+	struct restore_amendment *amendment; /* see shim/snapshot/amend.h; may be NULL */
 };
 
 /* Makes a new data directory from a snapshot, kedge's or etcd's: new identity, revision moved

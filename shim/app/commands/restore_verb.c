@@ -10,6 +10,7 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/user_path.h"
+#include "shim/snapshot/amend.h"
 #include "shim/snapshot/input_file.h"
 #include "shim/snapshot/restore.h"
 #include "shim/store/files/data_files.h"

@@ -99,8 +99,8 @@ static void test_deletions_stay_held_when_the_limit_ends(void **state)
 	"\",\"namespace\":\"shop\",\"uid\":\"" uid "\"}" rest "}"
 #define ON(volume) ",\"spec\":{\"volumeName\":\"" volume "\"}"
 #define ROLE_WITH(namespace, metadata, verb) \
-	"{\"kind\":\"Role\",\"apiVersion\":\"rbac.authorization.k8s.io/v1\",\"metadata\":{\"name\":" \
-	"\"a\",\"namespace\":\"" namespace "\",\"uid\":\"u\"" metadata \
+	"{\"kind\":\"Role\",\"apiVersion\":\"rbac.authorization.k8s.io/v1\"," \
+	"\"metadata\":{\"name\":\"a\",\"namespace\":\"" namespace "\",\"uid\":\"u\"" metadata \
 	"},\"rules\":[{\"verbs\":[\"" verb "\"]}]}"
 #define CLAIM_A "/registry/persistentvolumeclaims/shop/a"
 #define ROLE_A "/registry/roles/shop/a"
