@@ -168,7 +168,8 @@ static const char *find_obstacle(const struct recovery *recovery)
 	struct tracked_placement *placement = recovery->placement;
 
 	if (strcmp(placement->live, placement->rollout.current) != 0)
-		return "its objects have not been released yet";
+		return "its objects have not been released yet. Wait for that, or do what kedge "
+		       "fleet status asks for";
 	/* Before its hook has passed, an upgrade consists of the old workloads. */
 	if (recovery->changes_objects && control_has_running_hook(recovery->controller, placement))
 		return "a Helm hook has not passed yet. Wait for Helm. If it has ended, run helm "

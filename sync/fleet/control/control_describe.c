@@ -79,8 +79,8 @@ static const char *const reasons[STEP_REASONS] = {
 	[REASON_BLOCKED] = "the site is blocked",
 	[REASON_ABSENT] = "the site is disconnected, or has not sent all its changes",
 	[REASON_RETRY] = "the last attempt did not succeed, and is repeated shortly",
-	[REASON_ANSWER] = "the site waits for a place under maxConcurrent, or has yet to answer",
-	[REASON_DUE] = "the site waits for a place under maxConcurrent, or has just answered",
+	[REASON_ANSWER] = "the site has yet to answer, or other sites go first",
+	[REASON_DUE] = "the site has only just answered, or other sites go first",
 };
 
 static void describe_state(const struct site_slot *slot, enum step_reason reason, char *ret_message)
@@ -146,7 +146,16 @@ void control_describe(const struct fleet_controller *controller, const struct si
 			slot->state != DELIVERY_AWAY;
 	char sentence[FLEET_MESSAGE_BYTES];
 
-	describe_state(slot, step.reason, ret_message);
+	ret_message[0] = 0;
+	/* A held object never becomes ready, so the probable cause comes before the symptom. */
+	if (slot->receipt.hold &&
+	    (slot->state == DELIVERY_PROGRESSING || slot->state == DELIVERY_FAILED))
+		message_set(ret_message,
+			    "The site holds changes%s. See: kedge pending list --site %s",
+			    slot->receipt.hold == HOLD_OWN ? " of this Placement" : "",
+			    slot->site->name);
+	describe_state(slot, step.reason, sentence);
+	append(ret_message, sentence);
 	if (slot->has_failed && slot->state != DELIVERY_FAILED) {
 		message_set(sentence, "It still has revision %s, which has failed there",
 			    receipt_latest(&slot->receipt));

@@ -284,7 +284,7 @@ void control_describe_rollback(const struct site_slot *slot, const char *obstacl
 
 	ret_message[0] = 0;
 	if (slot->receipt.hold == HOLD_OWN)
-		obstacle = "changes of this Placement are pending approval at the site";
+		obstacle = "the site holds changes of this Placement";
 	if (slot->state == DELIVERY_ROLLED_BACK)
 		message_set(ret_message,
 			    "The site has returned to revision %s, because %.*s was not ready with "

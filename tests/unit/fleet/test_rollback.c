@@ -82,7 +82,8 @@ static void only_a_hold_of_the_placement_itself_delays_a_rollback(void **state)
 	release("bad");
 	report_hold(HOLD_OWN);
 	pass(2 * UNDONE_S);
-	assert_refused("waits, because changes of this Placement are pending");
+	assert_refused("Failed: The site holds changes of this Placement. See");
+	assert_berlin("waits, because the site holds");
 	report_hold(HOLD_UNATTRIBUTED);
 	pass(UNDONE_S);
 	assert_true(has_image(BERLIN WEB, "1"));
