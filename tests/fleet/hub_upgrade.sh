@@ -52,7 +52,7 @@ switch_hub "$new"
 
 must "the hub starts from its backup" restore_hub
 must "the site is held" placement_reaches shop NeedsRecovery
-must "Helm repeats the upgrade" release shop 4
+must "Helm repeats the upgrade, without waiting for workloads" release shop 4 --wait=hookOnly
 must "the recovery is decided" eventually "$kedge" fleet recover --yes
 must "delivery resumes" has_ready_sites shop 1
 deliver 5
