@@ -171,7 +171,7 @@ static enum err show(struct engine *engine, struct open_key *open, bool asked, b
 		unfit.why = ignore_reconciled(open->stamper, open->key, &open->row, &open->state,
 					      &visible);
 	if (!asked && is_changed && !unfit.why.size)
-		e = limit_check(&reading, &open->row, &open->arena, &unfit.why);
+		e = limit_check(&reading, &open->row, false, &open->arena, &unfit.why);
 	if (!asked && is_changed && !unfit.why.size)
 		gate_refuse(open, &unfit);
 	if (!asked && is_changed && !unfit.why.size && engine->running->was_too_large)

@@ -297,12 +297,14 @@ static enum err check_hub_limit(struct merge *merge, const struct passing *passi
 	struct stamper *stamper = merge->engine->stamper;
 	const struct reading reading = {stamper, merge->apply, passing->entry->key, passing->merged,
 					passing->visible};
+	const bool is_recovering =
+		recovery_is_due(merge->engine, merge->group) && !limit_is_exceeded(former->why);
 
 	if (shows_the_same(passing) ||
-	    (recovery_is_due(merge->engine, merge->group) && !limit_is_exceeded(former->why) &&
+	    (is_recovering &&
 	     (!passing->merged->count || !ignore_is_from_cloud(stamper->scope, passing->merged))))
 		return ERR_OK;
-	return limit_check(&reading, passing->row, &merge->arena, ret_why);
+	return limit_check(&reading, passing->row, is_recovering, &merge->arena, ret_why);
 }
 
 /* A dependent change has passed the gates, but what the peer has added to it has not. */

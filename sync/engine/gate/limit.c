@@ -22,7 +22,7 @@ static enum err check_label(const struct reading *reading, const struct rules_ke
 	return e;
 }
 
-enum err limit_check(const struct reading *reading, const struct apply_row *row,
+enum err limit_check(const struct reading *reading, const struct apply_row *row, bool is_recovering,
 		     struct arena *arena, struct bytes *ret_why)
 {
 	const struct gates *gates = reading->stamper->config.gates;
@@ -38,7 +38,8 @@ enum err limit_check(const struct reading *reading, const struct apply_row *row,
 	if (kind && !reading->visible->present)
 		return ERR_OK;
 	if (kind)
-		cause = hub_limit_check_value(kind, &key, reading->visible->value, served);
+		cause = hub_limit_check_value(kind, &key, reading->visible->value,
+					      is_recovering ? reading->visible->value : served);
 	else if (reading->visible->present &&
 		 hub_limit_keeps_rights(gates->hub_manages, &key, reading->visible->value, served))
 		return ERR_OK;

@@ -26,8 +26,9 @@ static inline bool limit_awaits_label(struct bytes why)
 }
 
 /* Sets *ret_why, in the arena, if the value or the deletion must be held.  `row` is what the site's
- * clients see now. */
-enum err limit_check(const struct reading *reading, const struct apply_row *row,
+ * clients see now.  A site that recovers from a loss cannot tell which volumes it had chosen, so it
+ * takes those that the hub names. */
+enum err limit_check(const struct reading *reading, const struct apply_row *row, bool is_recovering,
 		     struct arena *arena, struct bytes *ret_why);
 
 #endif
