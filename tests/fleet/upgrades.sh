@@ -11,7 +11,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 . "$root/tests/fleet/lib.sh"
 
 app='kedge-upgrade'
-site() { at_site berlin -n "$app" "$@"; }
+site() { at_site "${at:-berlin}" -n "$app" "$@"; }
 has_field() { eventually prints "$3" site get "$1" -o "jsonpath={$2}"; } # OBJECT PATH VALUE
 shows() { "$kedge" fleet status "$app" "${@:2}" | tr -s ' \n' ' ' | grep "$1"; } # PATTERN [FLAGS...]
 ask_for() { fleet -n "$app" patch upgrade machines --type merge -p "spec: {$1}"; }
@@ -92,13 +92,17 @@ test_window() {
 
 # A pair with a dead machine never becomes ready.
 test_dead_machine() {
-	fleet_label_site paris ring=main
-	at_site paris create namespace "$app" >/dev/null
-	at_site paris create -f definition.json >/dev/null
+	local name
+	for name in paris rome; do
+		fleet_label_site $name ring=main
+		at_site $name create namespace "$app" >/dev/null
+		at_site $name create -f definition.json >/dev/null
+	done
 	report third 'type: Ready, status: "True", reason: Upgraded'
-	check "the other site gets the Upgrade" eventually at_site paris -n "$app" get upgrade machines
+	for name in paris rome; do check "$name gets the Upgrade" eventually at_site $name -n "$app" get upgrade machines; done
+	at=rome report first 'type: Ready, status: "True", reason: Upgraded'
 	fleet patch placement "$app" --type merge -p 'spec: {progressDeadline: 10s}' >/dev/null
-	check "it misses the deadline" placement_site_reaches "$app" paris Failed
+	check "paris misses the deadline" placement_site_reaches "$app" paris Failed
 	check "the rollout still completes" placement_reaches "$app" Complete
 }
 
@@ -153,7 +157,7 @@ test_consent
 test_failure
 test_crossing
 test_window
-fleet_sites_start paris
+fleet_sites_start paris rome
 test_dead_machine
 test_removal
 test_plan
