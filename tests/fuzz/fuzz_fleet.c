@@ -160,7 +160,7 @@ static void check_receipt(struct workspace *work, struct bytes twin)
 	if (!receipt_read(work, twin, &receipt))
 		return;
 	if (twin.size)
-		receipt_write_check(work, &receipt, twin, true);
+		receipt_write_check(work, &receipt, twin);
 	delivery_state_of(&(struct delivery_facts){.receipt = &receipt, .revision = "ab"});
 	receipt_ask(&receipt, origin.now_ms);
 	fuzz_must(receipt_read(work, receipt_write(work, &receipt, twin, &origin), &again));
