@@ -22,8 +22,8 @@ struct check_pass {
 	int64_t covered; /* the result applies to receipts that are unchanged since this revision */
 	bool has_unattributed; /* Some held change may belong to any Placement. */
 	json_t *owners;	       /* the Placements with held changes; NULL at a hub */
-	bool has_work; /* Some receipt needs a result. */
-	int64_t count; /* of keys in the namespace */
+	bool has_work;	       /* Some receipt needs a result. */
+	int64_t count;	       /* of keys in the namespace */
 	size_t bytes;
 };
 
