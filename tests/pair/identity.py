@@ -9,6 +9,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import happens, require, soon  # noqa: E402
+from freezing import freeze  # noqa: E402
 from machines import TWIN, Ledger, run_all, start_hub, status  # noqa: E402
 
 
@@ -129,7 +130,7 @@ def new_leader_dials(site):
     hub = start_hub(site)
     _, follower = site.create(hub=hub)
     soon("the site is in sync", lambda: is_connected(site))
-    hub.process.send_signal(signal.SIGSTOP)
+    freeze(hub.process)
     site.lead(follower)
     soon("the new leader reports its link", lambda: "hub" in status(follower))
     state = status(follower)["hub"]

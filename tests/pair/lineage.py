@@ -16,6 +16,7 @@ import time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import Failed, Skipped, eventually, happens, require, soon  # noqa: E402
+from freezing import freeze  # noqa: E402
 from machines import EVENT, KEDGE, PREFIX, TWIN, Hub, Member, encode, old_program, run_all, values  # noqa: E402
 
 SCRIPT = os.path.abspath(__file__)
@@ -399,7 +400,7 @@ def deferred_and_leader_returns_alone(site):
     """The peer has the deferred write only in memory, so its kept file lacks it."""
     seen = create_with_event(site)
     a, b = site.a, site.b
-    b.process.send_signal(signal.SIGSTOP)
+    freeze(b.process)
     a.kill()
     a.start()
     soon("the leader jumps", lambda: a.revision() > seen)
@@ -443,7 +444,7 @@ def promoted_hub(site):
     deliver(a, "before")
     sites = [member.directory / "sync/sites.txt" for member in (a, b)]
     soon("the follower knows the site", lambda: sites[0].read_bytes() == sites[1].read_bytes())
-    a.process.send_signal(signal.SIGSTOP)
+    freeze(a.process)
     b.becomes("leads alone")
     deliver(b, "from-b")
     b.kill()

@@ -18,6 +18,7 @@ import types
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import eventually, happens, require  # noqa: E402
+from freezing import freeze  # noqa: E402
 from machines import (HTTP, PREFIX, TWIN, Member, alerts, encode, get, in_namespaces, old_program,  # noqa: E402
                       run_all, start_hub, status, values)
 from ports import free_address  # noqa: E402
@@ -358,7 +359,7 @@ def resync_is_no_hang(site):
 
 
 def fill_disk(member):
-    member.process.send_signal(signal.SIGSTOP)
+    freeze(member.process)
     subprocess.run(["dd", "if=/dev/zero", f"of={member.directory}/filler", "bs=1M"], check=False, capture_output=True)
     member.process.send_signal(signal.SIGCONT)
 

@@ -3,12 +3,12 @@
 """settings.py KEDGE [SCENARIO...] : new addresses and a new policy for a pair. OLD_KEDGE is release 0.5.0."""
 import os
 import shutil
-import signal
 import subprocess
 import sys
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import happens, require, soon  # noqa: E402
+from freezing import freeze  # noqa: E402
 from interrupter import Interrupter  # noqa: E402
 from machines import KEDGE, Member, Witness, in_namespaces, old_program, run_all  # noqa: E402
 
@@ -182,7 +182,7 @@ def coordinator_dies(site, new):
 def participant_misses_commit(site, new, release="current"):
     program = old_program() if release == "old" else KEDGE
     a, b = site.create(witness=True, policy=OTHER[new])
-    interrupt(site, new, lambda: b.process.send_signal(signal.SIGSTOP))
+    interrupt(site, new, lambda: freeze(b.process))
     site.crash()
     if release == "old":
         b.program = program

@@ -9,7 +9,6 @@ import base64
 import contextlib
 import json
 import os
-import signal
 import socket
 import ssl
 import subprocess
@@ -20,6 +19,7 @@ import urllib.request
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import check, finish, happens, results  # noqa: E402
+from freezing import freeze  # noqa: E402
 from interrupter import Interrupter  # noqa: E402
 from ports import free_address  # noqa: E402
 
@@ -272,7 +272,7 @@ def crashes():
     a.start()
     in_sync(a, b)
 
-    way = Interrupter(new, lambda: a.process.send_signal(signal.SIGSTOP))
+    way = Interrupter(new, lambda: freeze(a.process))
     check("a commit that the participant misses is reported", b.pair("set", "--witness", way.address)[0] == 1)
     check("the coordinator continues", b.becomes("leads alone") and b.put(b"alone"))
     check("with the new witness's vote", new.metric("votes_granted_total"))

@@ -14,6 +14,7 @@ import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import Failed, eventually, require  # noqa: E402
+from freezing import freeze  # noqa: E402
 from machines import KEDGE, PREFIX, TWIN, Member, Site, encode, old_program, run_all, start_hub, status  # noqa: E402
 
 OLD = old_program()
@@ -75,7 +76,7 @@ class Resync:
     def interrupt(self, is_wanted):
         """Runs the receiver in short steps, and kills both sides. Returns whether it has left the wanted state."""
         for _ in range(STEPS_MAX):
-            self.receiver.process.send_signal(signal.SIGSTOP)
+            freeze(self.receiver.process)
             progress = self.progress()
             if is_wanted(*progress) or progress[1] == OBJECTS:
                 break
