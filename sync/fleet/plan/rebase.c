@@ -6,6 +6,7 @@
 #include "sync/fleet/merge/object_merge.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/objects/object_kind.h"
+#include "sync/fleet/records/lineage.h"
 
 bool rebase_has_content(const struct rebase *rebase, const struct fleet_revision *revision)
 {
@@ -163,11 +164,24 @@ static void note_reinstalls(struct rebase *rebase)
 	}
 }
 
+/* A delivery awaits its hook before it has created the Job.  If it was interrupted then, the trail
+ * still ends with the previous hook, which has succeeded unless this is a reset. */
+static bool may_await_last_step(const struct rebase *rebase)
+{
+	const struct trail_step *last = last_step(&rebase->trail);
+	const struct receipt *receipt = rebase->receipt;
+
+	return last && (!receipt->applying[0] || receipt->request == REQUEST_RESET ||
+			last->sequence == lineage_reach_of(receipt));
+}
+
 void rebase_match_runs(struct rebase *rebase)
 {
 	bool is_taken[TRAIL_MAX] = {0};
 	int64_t reached = 0;
 
+	/* take_step() changes the sequences of the trail. */
+	rebase->may_await_last = may_await_last_step(rebase);
 	for (size_t i = 0; i < rebase->run_count; i++) {
 		struct rebase_run *run = &rebase->runs[i];
 
@@ -296,7 +310,7 @@ struct fleet_revision rebase_base(const struct rebase *rebase)
 
 struct job_list rebase_awaited(const struct rebase *rebase, const struct fleet_revision *base)
 {
-	const struct trail_step *last = last_step(&rebase->trail);
+	const struct trail_step *last = rebase->may_await_last ? last_step(&rebase->trail) : NULL;
 	struct job_list awaited = {0};
 
 	for (size_t i = 0; rebase->receipt->awaited.count && i < rebase->onto->count; i++) {

@@ -27,6 +27,7 @@ struct rebase {
 	/* The site's objects are those of that release, or of a run that is already matched. */
 	bool has_earlier_content;
 	bool skips_hooks;
+	bool may_await_last; /* The Job with which the trail ends may not have succeeded. */
 
 	const struct fleet_revision *onto;
 	int64_t sequence;	 /* of `onto` */

@@ -22,8 +22,8 @@ simulate() {
 flags=(--seed "$first" --runs "$runs" --shrink)
 [ "$runs" -lt 200 ] || flags+=(--all-paths)
 simulate "${flags[@]}"
-# Rare histories with a restored hub: Pods that return to an old image, and a half-finished lost delivery.
-for seed in 67470729 67470749; do simulate --seed $seed --runs 1; done
+# Rare histories with a restored hub: Pods that return to an old image, and half-finished lost deliveries.
+for seed in 67470729 67470749 93000289; do simulate --seed $seed --runs 1; done
 simulate --find-mistakes --runs 100
 if [[ $(FLEET_ASSERTS=1 "$program" --mistake no-cas --seed 1 --runs 4 2>&1) == *Assertion* ]]; then
 	passed=$((passed + 1))
