@@ -189,6 +189,18 @@ static bool may_be_obsolete(const struct course *course, const struct known_revi
 	return false;
 }
 
+/* The controller may have proven a later revision than the simulator.  If that one lacks the
+ * workload, the failed update has only added it, and a rollback deletes nothing. */
+static bool was_ready_without(const struct course *course, const struct sim_site *site,
+			      int workload)
+{
+	for (int i = course->proven; i < course->length; i++)
+		if (!course->path[i]->objects[workload].exists &&
+		    course->path[i]->was_ready_at[site->index])
+			return true;
+	return false;
+}
+
 static bool must_roll_back(const struct sim_site *site, int placement)
 {
 	const struct course *course = &courses[site->index][placement];
@@ -205,7 +217,7 @@ static bool must_roll_back(const struct sim_site *site, int placement)
 	       !course->path[course->length - 1]->was_ready_at[site->index] &&
 	       !has_migrated_since(course, course->proven - 1) &&
 	       !may_be_obsolete(course, course->path[course->proven - 1]) &&
-	       is_reachable(site, placement);
+	       !was_ready_without(course, site, workload) && is_reachable(site, placement);
 }
 
 void rollbacks_check_progress(void)
