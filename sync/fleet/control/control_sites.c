@@ -246,7 +246,7 @@ static void take_receipt(struct fleet_controller *controller, const struct site_
 	struct kv stored = control_receipt_in(view, placement->name);
 	char message[FLEET_MESSAGE_BYTES];
 	bool is_new = !slot;
-	int64_t delivered;
+	int64_t delivered, generation;
 
 	if (!has_twin || (stage == PLACEMENT_NO_STAGE && !stored.mod_revision &&
 			  !(slot && view->receipts.more))) {
@@ -259,6 +259,7 @@ static void take_receipt(struct fleet_controller *controller, const struct site_
 		return;
 	}
 	delivered = slot->receipt.delivered_generation;
+	generation = slot->receipt.generation;
 	slot->stage = stage;
 	slot->is_excluded = slot->has_bad_value = false;
 	slot->fields = 0;
@@ -275,6 +276,11 @@ static void take_receipt(struct fleet_controller *controller, const struct site_
 		/* The marks say nothing about a delivery that they have not been updated for. */
 		if (slot->receipt.delivered_generation != delivered)
 			slot->all_marks = MARK_STALE;
+		/* The controller may keep running while the hub is restored. */
+		if (slot->receipt.generation < generation) {
+			is_new = true;
+			slot->may_continue = false;
+		}
 		slot->may_continue |= !slot->receipt.applying[0];
 		if (is_new && receipt_is_answered(&slot->receipt))
 			slot->found_answer = slot->receipt.generation;

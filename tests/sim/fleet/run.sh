@@ -23,7 +23,7 @@ flags=(--seed "$first" --runs "$runs" --shrink)
 [ "$runs" -lt 200 ] || flags+=(--all-paths)
 simulate "${flags[@]}"
 # Rare histories with a restored hub: Pods that return to an old image, and half-finished lost deliveries.
-for seed in 67470729 67470749 93000289; do simulate --seed $seed --runs 1; done
+for seed in 67470729 67470749 93000289 94000012; do simulate --seed $seed --runs 1; done
 simulate --find-mistakes --runs 100
 if [[ $(FLEET_ASSERTS=1 "$program" --mistake no-cas --seed 1 --runs 4 2>&1) == *Assertion* ]]; then
 	passed=$((passed + 1))
