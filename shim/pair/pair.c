@@ -284,7 +284,8 @@ enum err pair_start(struct ha_pair *pair, struct verifier *verifier)
 	low_disk_start(&pair->disk);
 	pair_decide(pair);
 	e = loop_start(pair->core.loop);
-	pair->is_started = !e;
+	if (e) /* Otherwise the thread of the loop may already read the flag. */
+		pair->is_started = false;
 	return e;
 }
 

@@ -441,7 +441,9 @@ static enum err send_position(struct replication *stream, struct bytes terms)
 	terms_take(list, &known);
 	position.cluster_id = stream->needs_copy ? 0 : store_identity(stream->store).cluster_id;
 	stream->needs_copy = false;
+	pthread_mutex_lock(&stream->lock);
 	position.head = stream->disk_head;
+	pthread_mutex_unlock(&stream->lock);
 	position.compacted = store_compacted(stream->store);
 	position.terms = terms_lack(&known, stream->foreign_from) ? NULL : list;
 	position.begins_early = true;
