@@ -228,10 +228,21 @@ static void roll_out_without_one_site(void)
 	converge("converge", true);
 }
 
+static bool has_late_site_object(void)
+{
+	EACH_SITE (site)
+		if (world.model.sites[site->index].held != site_held_changes(site))
+			return true;
+	return false;
+}
+
 static void check_silence(void)
 {
 	size_t changes;
 
+	/* The hub, and not a controller, updates a Site's count of held changes at a random time. */
+	for (int round = 0; round < ROUNDS_MAX && has_late_site_object(); round++)
+		pass_round();
 	pass_round();
 	changes = world.changes.count;
 	for (int i = 0; i < CONTROLLERS; i++)

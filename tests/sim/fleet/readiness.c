@@ -9,6 +9,16 @@
 
 static struct readiness records[SITES_MAX][PLACEMENTS];
 
+/* A rebase dates the receipt anew without a delivery, so the site's readiness still counts. */
+static bool was_ready_before_rebase(const struct sim_site *site, const struct readiness *record,
+				    const struct receipt *receipt)
+{
+	return receipt->revision[0] && receipt->generation == record->receipt.generation &&
+	       receipt->delivered_generation == record->receipt.delivered_generation &&
+	       receipt->delivered_ms > record->receipt.delivered_ms &&
+	       (record->was_ready || revision_named(receipt->revision)->was_ready_at[site->index]);
+}
+
 static void examine(const struct sim_site *site, int placement)
 {
 	struct readiness *record = &records[site->index][placement];
@@ -17,7 +27,9 @@ static void examine(const struct sim_site *site, int placement)
 
 	if (receipt.delivered_generation != record->receipt.delivered_generation ||
 	    receipt.delivered_ms != record->receipt.delivered_ms)
-		*record = (struct readiness){.changed_ms = world.now_ms};
+		*record = (struct readiness){
+			.changed_ms = world.now_ms,
+			.was_ready = was_ready_before_rebase(site, record, &receipt)};
 	if (receipt.revision[0] && !receipt.applying[0] &&
 	    receipt.observed >= receipt.delivered_generation)
 		health = health_in_twin(site, receipt.revision);
