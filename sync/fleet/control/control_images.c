@@ -3,6 +3,7 @@
 
 #include "sync/fleet/control/control_holders.h"
 #include "sync/fleet/control/control_hooks.h"
+#include "sync/fleet/control/control_rebase.h"
 #include "sync/fleet/images/image_holder.h"
 #include "sync/fleet/mistakes.h"
 
@@ -223,6 +224,9 @@ static bool find_step(struct holder_survey *survey, struct site_delivery *delive
 		control_revision(survey->controller, placement, goal.revision);
 	delivery->base = control_revision(survey->controller, placement, slot->receipt.revision);
 	delivery->sequence = goal.sequence;
+	if (slot->receipt.recovering)
+		delivery->recovering = control_revision_since(survey->controller, placement,
+							      slot->receipt.recovering);
 	if (!delivery->base && slot->receipt.request == REQUEST_RESET)
 		delivery->base = &revision_empty;
 	if (!delivery->base || !delivery->target)
