@@ -240,7 +240,7 @@ static void check_silence(void)
 {
 	size_t changes;
 
-	/* The hub, and not a controller, updates a Site's count of held changes at a random time. */
+	/* The hub updates a Site's count of held changes at a random time. */
 	for (int round = 0; round < ROUNDS_MAX && has_late_site_object(); round++)
 		pass_round();
 	pass_round();
