@@ -4,12 +4,11 @@
 #include "shim/app/cli/verb.h"
 #include "shim/app/twin/apiserver.h"
 #include "shim/app/twin/kubelet_connection.h"
+#include "shim/app/twin/twin_content.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/enrol/name.h"
-#include "sync/etcd/keys.h"
-#include "sync/etcd/kv.h"
-#include "sync/kube/site_card.h"
+#include "sync/limits.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -17,7 +16,6 @@
 #include <unistd.h>
 
 #define KEY_BYTES (SPACE_BYTES_MAX + 128)
-#define ENCRYPTED "k8s:enc:"
 #define VERSION_CHECK_MS 60000
 
 struct twin_session {
@@ -38,59 +36,21 @@ static int cannot_open(const struct twin_session *twin, const char *problem)
 
 /* --- what the twin contains ------------------------------------------------------------------- */
 
-static enum err count_keys(struct twin_session *twin, const char *below, int64_t *ret_count)
-{
-	char prefix[KEY_BYTES];
-	int64_t revision;
-
-	snprintf(prefix, sizeof(prefix), "%s/%s", twin->registry, below);
-	return keys_count(twin->server.hub.etcd, prefix, &revision, ret_count, twin->problem);
-}
-
-/* On an empty prefix, the API server would create a cluster that belongs to no site. */
-static int check_site(struct twin_session *twin)
-{
-	int64_t all, reports, definitions;
-
-	if (count_keys(twin, "", &all) || count_keys(twin, SITE_CARDS, &reports) ||
-	    count_keys(twin, SITE_DEFINITION, &definitions))
-		return cannot_open(twin, twin->problem);
-	if (all > reports + definitions)
-		return EXIT_OK;
-	snprintf(twin->problem, sizeof(twin->problem),
-		 "%.100s has no Kubernetes objects of this site. %s",
-		 etcd_client_name(twin->server.hub.etcd),
-		 all ? "Wait until the site has joined, runs Kubernetes, and is in sync."
-		     : "Check the name with `kedge site list`, and that the site is in sync. For a "
-		       "hub"
-		       " that uses --sync-etcd, specify the endpoints of that etcd.");
-	return cannot_open(twin, twin->problem);
-}
-
 static int check_encryption(struct twin_session *twin)
 {
-	char from[KEY_BYTES], end[KEY_BYTES];
-	struct range_op op = {.limit = 1};
-	struct etcd_page page = {0};
-	struct bytes value;
+	bool is_encrypted = false;
 
 	if (invocation_has(twin->call, "--encryption-provider-config"))
 		return EXIT_OK;
-	op.key =
-		bytes_of(from, (size_t)snprintf(from, sizeof(from), "%s/secrets/", twin->registry));
-	op.end = bytes_of(end, (size_t)snprintf(end, sizeof(end), "%s/secrets0", twin->registry));
-	if (etcd_range(twin->server.hub.etcd, &op, &page, twin->problem) != STATUS_OK) {
-		etcd_page_fini(&page);
+	if (twin_content_is_encrypted(twin->server.hub.etcd, twin->site, &is_encrypted,
+				      twin->problem))
 		return cannot_open(twin, twin->problem);
-	}
-	value = page.result.kv_count ? page.result.kvs[0].value : bytes_of(NULL, 0);
-	if (value.size > strlen(ENCRYPTED) && !memcmp(value.data, ENCRYPTED, strlen(ENCRYPTED)))
+	if (is_encrypted)
 		plain_line(stderr,
 			   "kedge: warning: %s encrypts its Secrets. Without "
 			   "--encryption-provider-config,"
 			   " you cannot read them, and Secrets that you create are not encrypted.",
 			   twin->site);
-	etcd_page_fini(&page);
 	return EXIT_OK;
 }
 
@@ -155,10 +115,11 @@ static int choose_range(struct twin_session *twin)
 
 static int start(struct twin_session *twin)
 {
-	int status = check_site(twin);
+	int status;
 
-	if (!status)
-		status = choose_version(twin);
+	if (twin_content_check(twin->server.hub.etcd, twin->site, twin->problem))
+		return cannot_open(twin, twin->problem);
+	status = choose_version(twin);
 	if (!status)
 		status = check_encryption(twin);
 	if (!status)
