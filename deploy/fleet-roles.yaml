@@ -182,3 +182,13 @@ metadata:
 rules:
   # A reset ignores maintenance windows and can skip hooks, so it is not the deployer's.
   - {apiGroups: [commands.kedge.dev], resources: [placements/approve, placements/reset], verbs: [create]}
+---
+# /apis/rbac.authorization.k8s.io/v1/clusterroles/kedge:site-user
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: kedge:site-user
+  labels: {kedge.dev/built-in: "true", kedge.dev/placement: none}
+rules:
+  # A client that drops the path of a twin's URL reaches the fleet itself, so this role must grant nothing else.
+  - {apiGroups: [twins.kedge.dev], resources: [sites/proxy], verbs: [get, create, update, patch, delete]}

@@ -60,12 +60,15 @@ fleet:
     type: ClusterIP
   # The second 128 addresses of the sites' Service range. This fits k3s. For kubeadm and k0s, use 10.96.0.128/25.
   serviceRange: 10.43.0.128/25
+  # Serves the twins of all sites at the fleet's address, with at most this many API servers at a time. Each needs
+  # about 200 MiB in the fleet's container. The fleet's administrators then administer every twin.
+  twins: 0
   # Further flags of `kedge fleet serve`.
   extraArgs: []
   resources:
     requests: {cpu: 100m, memory: 384Mi}
 
-# The sites that get an API server on their twin. Without etcd, each needs a port of its own.
+# The sites that get a permanent API server on their twin. Without etcd, each needs a port of its own.
 # An entry also takes host, service, extraArgs and resources, like the fleet.
 #   - site: berlin
 #     port: 6444

@@ -72,6 +72,7 @@ static const char *pack_with_settings(const char *sync_dir, struct buffer *archi
 	const char *start[] = {"tar",
 			       "--ignore-failed-read",
 			       "--exclude=var/lib/kedge/fleet/audit.log*",
+			       "--exclude=var/lib/kedge/fleet/twins",
 			       "--exclude=var/lib/kedge/twins/*/audit.log*",
 			       "-C/",
 			       "-cf-",

@@ -5,6 +5,8 @@
 #include "shim/app/fleet/fleet_commands.h"
 #include "shim/app/fleet/fleet_init.h"
 #include "shim/app/fleet/fleet_serve.h"
+#include "shim/app/fleet/site_kubeconfig.h"
+#include "shim/app/fleet/twin_pool.h"
 #include "shim/app/get/get.h"
 #include "shim/app/twin/apiserver.h"
 #include "shim/app/twin/twin_command.h"
@@ -29,7 +31,12 @@
 #define AUDIT_SIZE_HELP "Rotate the audit log at this size. 0 disables rotation. Default: 10."
 #define AUDIT_BACKUP_HELP "The rotated audit logs to keep. Default: 9, or 1 for a twin."
 
+#define CONTROL_SOCKET_HELP \
+	"The control socket of the hub on this machine, for logs, exec and port-forward in a" \
+	" twin. Default: $KEDGE_CONTROL_SOCKET, then that of the hub's configuration."
+
 #define APISERVER_FLAGS(node_ports) \
+	FLAG("--control-socket", "FILE", CONTROL_SOCKET_HELP, .kind = FLAG_PATH), \
 	FLAG("--oidc-issuer-url", "URL", ISSUER_HELP), \
 	FLAG("--oidc-client-id", "ID", "The client for which ID tokens must be issued."), \
 	FLAG("--oidc-ca-file", "FILE", ISSUER_CA_HELP, .kind = FLAG_PATH), \
@@ -131,11 +138,6 @@ const struct command twin_commands[] = {
 			     "The cluster IPs that this API server allocates. Default: the range "
 			     "used last time, or else the first 128 addresses of the site's "
 			     "range."),
-			FLAG("--control-socket", "FILE",
-			     "The control socket of the hub on this machine, for logs, exec and "
-			     "port-forward. Default: $KEDGE_CONTROL_SOCKET, then that of the hub's "
-			     "configuration.",
-			     .kind = FLAG_PATH),
 			APISERVER_FLAGS(TWIN_NODE_PORTS)),
 		.traits = CONNECTS_TO_HUB | RUNS_PROGRAM,
 		.run = twin_command_run,
@@ -168,18 +170,40 @@ const struct command twin_commands[] = {
 			     "delivered, and whether a local change wins.",
 			     .kind = FLAG_PATH),
 			FLAG("--roles", "on|off",
-			     "Provide the roles view, edit, admin, kedge:viewer, kedge:deployer "
-			     "and kedge:approver, and their admission policy. The hub stores this "
-			     "setting. Default: on for a new fleet, and otherwise unchanged."),
+			     "Provide the roles view, edit, admin, kedge:viewer, kedge:deployer, "
+			     "kedge:approver and kedge:site-user, and their admission policy. The "
+			     "hub stores this setting. Default: on for a new fleet, and otherwise "
+			     "unchanged."),
 			FLAG("--quiet-period", "DURATION",
 			     "How long the objects of a Placement must be unchanged before "
 			     "they become a revision. Default: 10s.",
 			     .kind = FLAG_DURATION),
 			FLAG("--listen-metrics-urls", "URLS",
 			     "Serve the /metrics of rollouts on these http URLs."),
+			FLAG("--twins", "N",
+			     "Serve the twins of all sites at this address too, with at most this "
+			     "many API servers at a time. The fleet's administrators then "
+			     "administer every twin. Default: 0.",
+			     .kind = FLAG_NUMBER, .most = TWIN_PLACES_MAX),
 			APISERVER_FLAGS(FLEET_NODE_PORTS)),
 		.traits = CONNECTS_TO_HUB,
 		.run = fleet_serve_run,
+	},
+	{
+		.name = "fleet kubeconfig",
+		.argument = "SITE",
+		.summary = "Print a kubeconfig for a site's twin, based on yours for the fleet",
+		.details = "The kubeconfig has your credentials, and one context that is named "
+			   "after the site. The command needs kubectl, and contacts no server. The "
+			   "hub must run `kedge fleet serve` with --twins.",
+		.examples = "kedge fleet kubeconfig berlin > berlin.conf\n"
+			    "kubectl --kubeconfig berlin.conf get pods -A",
+		.flags = FLAGS(FLAG("--kubeconfig", "FILE",
+				    "The fleet's kubeconfig. Default: that of kubectl.",
+				    .kind = FLAG_PATH),
+			       FLAG("--context", "NAME",
+				    "The fleet's context. Default: the current one.")),
+		.run = site_kubeconfig_run,
 	},
 	{
 		.name = "fleet status",

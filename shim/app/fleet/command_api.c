@@ -6,14 +6,13 @@
 #include "shim/app/fleet/command_route.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
-#include "shim/net/http1_head.h"
 #include "sync/fleet/layout.h"
 #include "sync/kube/object.h"
 
 #include <poll.h>
 #include <pthread.h>
 
-#define QUEUE_MAX 16 /* Both queues together leave half of the egress socket's connections free. */
+#define QUEUE_MAX 16 /* Both queues need half of the 64 connections that twins leave free. */
 #define USER_REQUESTS_MAX 4 /* in one queue */
 #define USER_BYTES 256
 
@@ -34,14 +33,11 @@ static void respond(struct egress_connection *connection, int status, json_t *bo
 	struct http_reply reply = {.status = status,
 				   .content_type = "application/json",
 				   .body = BUFFER_INIT(FLEET_READ_BYTES_MAX)};
-	struct buffer head = BUFFER_INIT(KUBELET_HEAD_BYTES_MAX);
-	bool ok = !kube_print(body, &reply.body) && http1_write_head(&reply, "close", false, &head);
+	bool ok = !kube_print(body, &reply.body);
 
 	json_decref(body);
-	if (ok && SSL_write(connection->tls, buffer_bytes(&head).data, (int)head.size) > 0)
-		(void)SSL_write(connection->tls, buffer_bytes(&reply.body).data,
-				(int)reply.body.size);
-	buffer_fini(&head);
+	if (ok)
+		egress_connection_reply(connection, &reply);
 	buffer_fini(&reply.body);
 }
 

@@ -4,6 +4,7 @@
 #include "shim/app/client/stored_object.h"
 #include "shim/app/fleet/command_api.h"
 #include "shim/app/fleet/command_route.h"
+#include "shim/app/fleet/twin_gateway.h"
 #include "shim/base/log.h"
 #include "sync/etcd/txn.h"
 #include "sync/fleet/layout.h"
@@ -13,8 +14,8 @@
 #define NAMESPACE "kube-system"
 #define SERVICE "kedge-commands"
 #define SERVICE_KEY FLEET_OBJECTS "services/specs/" NAMESPACE "/" SERVICE
-#define API_SERVICE COMMAND_VERSION "." COMMAND_GROUP
-#define API_SERVICE_KEY FLEET_OBJECTS API_SERVICE_KEYS API_SERVICE
+#define COMMANDS_KEY FLEET_OBJECTS API_SERVICE_KEYS COMMAND_VERSION "." COMMAND_GROUP
+#define TWINS_KEY FLEET_OBJECTS API_SERVICE_KEYS TWIN_VERSION "." TWIN_GROUP
 
 /* An ExternalName needs neither a cluster IP nor endpoints, and Go uses no proxy for localhost. */
 static json_t *service(void)
@@ -36,17 +37,18 @@ static json_t *pinned_status(void)
 }
 
 /* The egress socket belongs to the API server's parent, so TLS need not identify the server. */
-static json_t *api_service(void)
+static json_t *api_service(const char *version, const char *group, int port)
 {
-	json_t *spec = json_pack("{ss ss si si sb s{ss ss si}}", "group", COMMAND_GROUP, "version",
-				 COMMAND_VERSION, "groupPriorityMinimum", 1, "versionPriority", 1,
-				 "insecureSkipTLSVerify", true, "service", "namespace", NAMESPACE,
-				 "name", SERVICE, "port", COMMAND_API_PORT);
+	json_t *spec =
+		json_pack("{ss ss si si sb s{ss ss si}}", "group", group, "version", version,
+			  "groupPriorityMinimum", 1, "versionPriority", 1, "insecureSkipTLSVerify",
+			  true, "service", "namespace", NAMESPACE, "name", SERVICE, "port", port);
 
-	return json_pack("{ss ss s{ss s{ss ss}} so so}", "apiVersion", "apiregistration.k8s.io/v1",
-			 "kind", "APIService", "metadata", "name", API_SERVICE, "labels",
-			 PLACEMENT_LABEL, "none", "kube-aggregator.kubernetes.io/automanaged",
-			 "onstart", "spec", spec, "status", pinned_status());
+	return json_pack("{ss ss s{ss++ s{ss ss}} so so}", "apiVersion",
+			 "apiregistration.k8s.io/v1", "kind", "APIService", "metadata", "name",
+			 version, ".", group, "labels", PLACEMENT_LABEL, "none",
+			 "kube-aggregator.kubernetes.io/automanaged", "onstart", "spec", spec,
+			 "status", pinned_status());
 }
 
 static enum err make_object(void *context, const struct kube_birth *birth, struct bytes old,
@@ -78,23 +80,27 @@ void command_registration_update(struct command_registration *registration,
 {
 	char problem[STORE_PROBLEM_BYTES] =
 		"the API server has its own egress-selector-config-file";
-	bool has_failed = !server->egress ||
-			  update(server->hub.etcd, SERVICE_KEY, service(), problem) ||
-			  update(server->hub.etcd, API_SERVICE_KEY, api_service(), problem);
+	bool has_failed =
+		!server->egress || update(server->hub.etcd, SERVICE_KEY, service(), problem) ||
+		update(server->hub.etcd, COMMANDS_KEY,
+		       api_service(COMMAND_VERSION, COMMAND_GROUP, COMMAND_API_PORT), problem) ||
+		(registration->serves_twins &&
+		 update(server->hub.etcd, TWINS_KEY,
+			api_service(TWIN_VERSION, TWIN_GROUP, TWIN_GATEWAY_PORT), problem));
 
 	if (has_failed && !registration->is_failing)
-		log_warn("fleet: cannot register the API for remote commands",
+		log_warn("fleet: cannot register the APIs for remote commands and twins",
 			 LOG_STRING("why", problem));
 	registration->is_failing = has_failed;
 }
 
 void command_registration_delete(struct etcd_client *etcd)
 {
-	const struct bytes key = BYTES_LITERAL(API_SERVICE_KEY);
+	const struct bytes keys[] = {BYTES_LITERAL(COMMANDS_KEY), BYTES_LITERAL(TWINS_KEY)};
 	char problem[STORE_PROBLEM_BYTES];
 	struct etcd_txn_answer answer;
 
 	etcd_client_be_patient(etcd, &(struct etcd_patience){.call_ms = 2000, .again_ms = 1});
-	(void)etcd_txn(etcd, &(struct etcd_txn){.deletes = &key, .delete_count = 1}, NULL, &answer,
+	(void)etcd_txn(etcd, &(struct etcd_txn){.deletes = keys, .delete_count = 2}, NULL, &answer,
 		       problem);
 }

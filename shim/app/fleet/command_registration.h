@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* command_registration.h - the APIService and the Service that make the fleet API server pass the
- * requests for commands.kedge.dev to its egress socket.
+/* command_registration.h - the APIServices and the Service that make the fleet API server pass the
+ * requests for commands.kedge.dev and twins.kedge.dev to its egress socket.
  *
- * Every API server that starts, and every fleet server that stops, deletes the APIService, so none
- * remains after a downgrade.  The fleet servers that serve the API write it again in each round.
+ * Every API server that starts, and every fleet server that stops, deletes the APIServices, so none
+ * remains after a downgrade.  The fleet servers that serve an API write it again in each round.
  * Threads: the main thread.  Errors: a failure is logged when it begins. */
 #ifndef SHIM_APP_FLEET_COMMAND_REGISTRATION_H
 #define SHIM_APP_FLEET_COMMAND_REGISTRATION_H
@@ -11,6 +11,7 @@
 #include "shim/app/twin/apiserver.h"
 
 struct command_registration {
+	bool serves_twins;
 	bool is_failing;
 };
 

@@ -9,6 +9,7 @@
 #include "shim/app/fleet/fleet_roles.h"
 #include "shim/app/fleet/rollout_metrics.h"
 #include "shim/app/fleet/site_objects.h"
+#include "shim/app/fleet/twin_gateway.h"
 #include "shim/app/twin/apiserver.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
@@ -35,6 +36,7 @@ struct fleet_service {
 	struct rollout_metrics *metrics;
 	struct fleet_roles roles;
 	struct command_registration commands;
+	struct twin_gateway gateway;
 	json_t *checksums; /* for site_objects_update() */
 	char problem[STORE_PROBLEM_BYTES];
 };
@@ -139,12 +141,32 @@ static int64_t update_sites(struct fleet_service *fleet, bool *is_failing)
 	return has_failed || pause_ms < ROUND_PAUSE_MS ? ROUND_PAUSE_MS : pause_ms;
 }
 
+static void update_twins_and_metrics(struct fleet_service *fleet, int64_t step_s)
+{
+	struct twin_usage twins;
+
+	twin_gateway_update(&fleet->gateway, fleet->server.hub.etcd, &twins);
+	rollout_metrics_update(fleet->metrics, fleet->server.hub.etcd, step_s, &twins);
+}
+
+static int open_apis(struct fleet_service *fleet)
+{
+	int status = command_api_open(&fleet->server.hub.access, &fleet->settings.egress);
+
+	if (!status)
+		status = twin_gateway_open(&fleet->gateway, &fleet->server);
+	fleet->commands.serves_twins = fleet->gateway.pool;
+	if (fleet->gateway.pool)
+		fleet->settings.egress.next = &fleet->gateway.service;
+	return status;
+}
+
 static int start_metrics(struct fleet_service *fleet)
 {
 	const char *urls = invocation_text(fleet->server.call, "--listen-metrics-urls");
 	int status = urls && *urls ? rollout_metrics_start(urls, &fleet->metrics) : EXIT_OK;
 
-	rollout_metrics_update(fleet->metrics, fleet->server.hub.etcd, 0);
+	update_twins_and_metrics(fleet, 0);
 	return status;
 }
 
@@ -166,8 +188,7 @@ static int serve(struct fleet_service *fleet)
 		command_registration_update(&fleet->commands, &fleet->server);
 		fleet_roles_update(&fleet->roles, &fleet->server);
 		pause_ms = update_sites(fleet, &is_failing);
-		rollout_metrics_update(fleet->metrics, fleet->server.hub.etcd,
-				       controller_thread_success_s(fleet->controller));
+		update_twins_and_metrics(fleet, controller_thread_success_s(fleet->controller));
 	}
 	command_registration_delete(fleet->server.hub.etcd);
 	return status;
@@ -200,14 +221,15 @@ int fleet_serve_run(const struct invocation *call)
 	if (!status)
 		status = install_definitions(&fleet);
 	if (!status)
-		status = start_metrics(&fleet);
+		status = open_apis(&fleet);
 	if (!status)
-		status = command_api_open(&fleet.server.hub.access, &fleet.settings.egress);
+		status = start_metrics(&fleet);
 	if (!status)
 		status = serve(&fleet);
 	rollout_metrics_stop(fleet.metrics);
 	controller_thread_stop(fleet.controller);
 	apiserver_close(&fleet.server);
+	twin_gateway_close(&fleet.gateway);
 	command_api_close(&fleet.settings.egress);
 	json_decref(fleet.checksums);
 	return status > CHILD_SIGNAL_STATUS ? EXIT_OK : status;

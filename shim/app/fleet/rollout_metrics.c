@@ -113,13 +113,20 @@ static enum err take_placement(void *context, const struct kv *kv, char *problem
 	return fits ? ERR_OK : problem_say(problem, ERR_NOMEM, "the metrics are too large");
 }
 
-static bool write_page(struct buffer *page, struct etcd_client *etcd, int64_t step_s)
+static bool write_page(struct buffer *page, struct etcd_client *etcd, int64_t step_s,
+		       const struct twin_usage *twins)
 {
-	const struct metric_row step = {
-		"controller_success_timestamp_seconds",
-		"Unix time at which the fleet controller last ran without an error and the "
-		"Placements were readable; 0 if never.",
-		step_s};
+	const struct metric_row rows[] = {
+		{"controller_success_timestamp_seconds",
+		 "Unix time at which the fleet controller last ran without an error and the "
+		 "Placements were readable; 0 if never.",
+		 step_s},
+		{"twin_servers", "The API servers of twins that are running or starting.",
+		 twins->servers},
+		{"twin_servers_limit", "The value of --twins.", twins->places},
+		{"twin_server_starts_total", "Starts of the API servers of twins.", twins->starts},
+		{"twin_connections", "Open requests for twins, including watches.", twins->visits},
+	};
 	struct buffer parts[PLACEMENT_METRICS];
 	const struct keys_taker taker = {.key = take_placement, .context = parts};
 	char problem[STORE_PROBLEM_BYTES];
@@ -128,7 +135,7 @@ static bool write_page(struct buffer *page, struct etcd_client *etcd, int64_t st
 	for (size_t i = 0; i < PLACEMENT_METRICS; i++)
 		parts[i] = BUFFER_INIT(METRICS_BYTES_MAX);
 	ok = !keys_read(etcd, FLEET_OBJECTS PLACEMENT_KEYS, 0, &taker, problem) &&
-	     metric_rows(page, FAMILY, &step, 1);
+	     metric_rows(page, FAMILY, rows, sizeof(rows) / sizeof(*rows));
 	for (size_t i = 0; i < PLACEMENT_METRICS; i++) {
 		ok = ok && metric_head(page, FAMILY, heads[i].name, heads[i].help) &&
 		     buffer_append(page, buffer_bytes(&parts[i]));
@@ -138,11 +145,11 @@ static bool write_page(struct buffer *page, struct etcd_client *etcd, int64_t st
 }
 
 void rollout_metrics_update(struct rollout_metrics *metrics, struct etcd_client *etcd,
-			    int64_t step_s)
+			    int64_t step_s, const struct twin_usage *twins)
 {
 	struct buffer page = BUFFER_INIT(METRICS_BYTES_MAX);
 
-	if (!metrics || !write_page(&page, etcd, step_s)) {
+	if (!metrics || !write_page(&page, etcd, step_s, twins)) {
 		buffer_fini(&page);
 		return;
 	}

@@ -21,6 +21,7 @@
 #define FLEET_DIR "/var/lib/kedge/fleet"
 #define K3S_RANGE "10.43.0.128/25"
 #define KUBEADM_RANGE "10.96.0.128/25"
+#define NEW_HUB_TWINS 8
 #define FIRST_UNPRIVILEGED_PORT 1024
 
 static bool check_machine(const struct setup *setup)
@@ -113,8 +114,11 @@ static bool describe_fleet(struct setup *setup, struct managed_files *files)
 {
 	char address[HOST_VALUE_BYTES] = "127.0.0.1:6443", range[HOST_VALUE_BYTES] = K3S_RANGE;
 	const bool has_run = user_path_exists(FLEET_DIR);
-	char problem[ENROL_PROBLEM_BYTES];
+	char problem[ENROL_PROBLEM_BYTES], twins[HOST_VALUE_BYTES];
 
+	/* The administrators of an existing fleet must not gain access to the twins unasked. */
+	if (!host_setting_find(FLEET_DROP_IN, "FLEET_TWINS", twins))
+		snprintf(twins, sizeof(twins), "%d", has_run ? 0 : NEW_HUB_TWINS);
 	if (has_run) /* It may have assigned addresses from the default range of its unit. */
 		snprintf(range, sizeof(range), KUBEADM_RANGE);
 	if (!choose(setup, "--fleet-address", "FLEET_ADDRESS", address) ||
@@ -130,8 +134,9 @@ static bool describe_fleet(struct setup *setup, struct managed_files *files)
 	managed_file_print(managed_files_add(files, FLEET_DROP_IN, "kedge-fleet"),
 			   "[Service]\n"
 			   "Environment=\"FLEET_ADDRESS=%s\"\n"
-			   "Environment=\"FLEET_SERVICE_RANGE=%s\"\n",
-			   address, range);
+			   "Environment=\"FLEET_SERVICE_RANGE=%s\"\n"
+			   "Environment=\"FLEET_TWINS=%s\"\n",
+			   address, range, twins);
 	setup_say(setup, SETUP_CHOICES,
 		  "The fleet API server is at %s. Its kubeconfig, " FLEET_DIR
 		  "/admin.conf, gives full control of every site.",

@@ -344,8 +344,7 @@ int apiserver_start(struct apiserver *server, const struct apiserver_settings *s
 		status = await_ready(server);
 	if (!status && server->is_service) {
 		plain_line(stderr,
-			   "kedge: the API server is ready at %s. Its kubeconfig is "
-			   "%s/" APISERVER_KUBECONFIG ".",
+			   APISERVER_READY " at %s. Its kubeconfig is %s/" APISERVER_KUBECONFIG ".",
 			   server->port.url, server->files.dir);
 		systemd_notify(&server->systemd, "READY=1");
 	}

@@ -20,6 +20,9 @@
 #include "shim/app/twin/kube_version.h"
 #include "shim/app/twin/service_range.h"
 
+/* The start of the message of a service.  The fleet server waits for it from its twins. */
+#define APISERVER_READY "kedge: the API server is ready"
+
 struct apiserver_settings {
 	const char *name;     /* of the context in the kubeconfig */
 	const char *registry; /* --etcd-prefix */

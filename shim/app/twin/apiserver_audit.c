@@ -32,6 +32,7 @@ const char apiserver_audit_policy[] =
 	"  userGroups: ['system:authenticated', 'system:unauthenticated']\n"
 	"  resources:\n"
 	"  - resources: [pods/exec, pods/attach, pods/portforward, pods/log, '*/proxy']\n"
+	"  - {group: twins.kedge.dev, resources: [sites/proxy]}\n"
 	"  omitStages: [ResponseComplete]\n"
 	"- level: Metadata\n"
 	"  userGroups: ['system:authenticated', 'system:unauthenticated']\n"
@@ -58,6 +59,14 @@ static bool is_dry_run(const json_t *event, const char *query)
 	       !object_json_at(event, "objectRef.subresource") &&
 	       snprintf(parameters, sizeof(parameters), "&%s&", query) < FIELD_BYTES &&
 	       strstr(parameters, "&dryRun=All&");
+}
+
+/* The twin records the requests that the fleet forwards, but it sees neither those that are refused
+ * nor who has impersonated its user. */
+static bool is_left_to_twin(const json_t *event, int code)
+{
+	return object_json_is(event, "objectRef.apiGroup", "twins.kedge.dev") && code != 403 &&
+	       (!object_json_at(event, "impersonatedUser") || object_json_is(event, "verb", "get"));
 }
 
 static void name_object(const json_t *reference, char object[FIELD_BYTES])
@@ -91,7 +100,7 @@ static void record(const struct apiserver_audit *audit, const json_t *event)
 	};
 
 	if (!entry.verb[0] || object_json_is(event, "userAgent", audit->own_agent) ||
-	    is_dry_run(event, query))
+	    is_dry_run(event, query) || (!audit->site && is_left_to_twin(event, code)))
 		return;
 	name_object(object_json_at(event, "objectRef"), object);
 	entry.object = bytes_of_string(object);

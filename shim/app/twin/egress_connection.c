@@ -2,6 +2,7 @@
 #include "shim/app/twin/egress_connection.h"
 
 #include "shim/net/host_port.h"
+#include "shim/net/http1_head.h"
 
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -40,14 +41,23 @@ static bool is_proxy(struct bytes host)
 	return url && host.size && memmem(url, strlen(url), host.data, host.size);
 }
 
+static bool choose_service(struct egress_connection *connection, int port)
+{
+	for (const struct egress_service *at = connection->service; at; at = at->next)
+		if (at->has_port(at->context, port)) {
+			connection->service = at;
+			return true;
+		}
+	return false;
+}
+
 /* A webhook is refused here, because after this step it would only report a wrong certificate. */
 static bool accept_connect(struct egress_connection *connection)
 {
 	while (read_head(connection)) {
 		struct host_port target =
 			host_port_split(kubelet_http_target(connection->head, "CONNECT"));
-		bool is_served =
-			connection->service->has_port(connection->service->context, target.number);
+		bool is_served = choose_service(connection, target.number);
 
 		if (!is_served && !is_proxy(target.host)) {
 			dprintf(connection->fd, "HTTP/1.1 403 " EGRESS_BLOCKED "\r\n\r\n");
@@ -80,6 +90,17 @@ static void await_disconnect(struct egress_connection *connection)
 	shutdown(connection->fd, SHUT_WR);
 	while (read(connection->fd, connection->head_memory, KUBELET_HEAD_BYTES_MAX) > 0)
 		continue;
+}
+
+void egress_connection_reply(struct egress_connection *connection, const struct http_reply *reply)
+{
+	struct buffer head = BUFFER_INIT(KUBELET_HEAD_BYTES_MAX);
+
+	if (http1_write_head(reply, "close", false, &head) &&
+	    SSL_write(connection->tls, buffer_bytes(&head).data, (int)head.size) > 0)
+		(void)SSL_write(connection->tls, buffer_bytes(&reply->body).data,
+				(int)reply->body.size);
+	buffer_fini(&head);
 }
 
 static void serve_request(struct egress_connection *connection, const X509 *client)

@@ -12,6 +12,7 @@
 #define SHIM_APP_TWIN_EGRESS_CONNECTION_H
 
 #include "shim/app/twin/kubelet_http.h"
+#include "shim/net/http.h"
 
 #include <openssl/ssl.h>
 
@@ -32,14 +33,17 @@ struct egress_service {
 	void *context;
 	bool (*has_port)(const void *context, int port);
 	void (*serve)(struct egress_connection *connection);
-	/* The API server's aggregator gets client.crt instead of its kubelet client.  Such requests
-	 * are short, so their connections time out, and wait for each other if there are many. */
+	/* The API server's aggregator gets client.crt instead of its kubelet client.  Blocking
+	 * writes then time out, and connections wait for each other if there are many. */
 	bool is_aggregated_api;
+	const struct egress_service *next; /* another aggregated API on the same socket, or NULL */
 };
 
 /* Returns when the API server has disconnected, or another thread has called shutdown() on the
  * socket.  `client` is the content of client.crt.  The caller closes fd. */
 void egress_connection_serve(const struct egress_service *service, SSL_CTX *identity,
 			     const X509 *client, int fd);
+/* Sends a complete response, which is the connection's last. */
+void egress_connection_reply(struct egress_connection *connection, const struct http_reply *reply);
 
 #endif

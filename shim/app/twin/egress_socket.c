@@ -14,7 +14,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define CONNECTIONS_MAX 64 /* far more than the sessions that the hub allows for a site */
+#define CONNECTIONS_MAX 512 /* TWIN_VISITS_MAX, and 64 for fleet commands */
 #define ACCEPT_RETRY_MS 100
 
 /* The accepting thread owns the slots, and closes a socket only after its thread has ended. */

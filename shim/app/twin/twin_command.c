@@ -8,6 +8,7 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "sync/enrol/name.h"
+#include "sync/etcd/txn.h"
 #include "sync/limits.h"
 
 #include <errno.h>
@@ -113,6 +114,22 @@ static int choose_range(struct twin_session *twin)
 	return EXIT_OK;
 }
 
+/* Each API server adds its CA to this object, and the CA of a temporary directory never expires.
+ * The object does not replicate, and a running API server writes it again. */
+static void forget_former_cas(struct twin_session *twin)
+{
+	char text[KEY_BYTES];
+	int size = snprintf(text, sizeof(text),
+			    "%s/configmaps/kube-system/extension-apiserver-authentication",
+			    twin->registry);
+	const struct bytes key = bytes_of(text, (size_t)size);
+	struct etcd_txn_answer answer;
+
+	(void)etcd_txn(twin->server.hub.etcd,
+		       &(struct etcd_txn){.deletes = &key, .delete_count = 1}, NULL, &answer,
+		       twin->problem);
+}
+
 static int start(struct twin_session *twin)
 {
 	int status;
@@ -124,9 +141,11 @@ static int start(struct twin_session *twin)
 		status = check_encryption(twin);
 	if (!status)
 		status = choose_range(twin);
-	if (!status)
-		kubelet_route_read_ports(&twin->kubelet_route, twin->server.hub.etcd);
-	return status ? status : apiserver_start(&twin->server, &twin->settings);
+	if (status)
+		return status;
+	kubelet_route_read_ports(&twin->kubelet_route, twin->server.hub.etcd);
+	forget_former_cas(twin);
+	return apiserver_start(&twin->server, &twin->settings);
 }
 
 /* --- as a service ----------------------------------------------------------------------------- */

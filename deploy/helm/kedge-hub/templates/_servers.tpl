@@ -48,6 +48,9 @@
   {{- if not $server.site }}
   - --service-cluster-ip-range={{ $server.serviceRange }}
   - --listen-metrics-urls=http://:2395
+  {{- with $values.fleet.twins }}
+  - --twins={{ int . }}
+  {{- end }}
   {{- if $values.hub.rules }}
   - --sync-rules=/etc/kedge/rules.yaml
   {{- end }}
