@@ -12,7 +12,8 @@ process = Path("/proc", sys.argv[1])
 config = re.search(r"egress-selector-config-file=/proc/self/(fd/\d+)", (process / "cmdline").read_text())[1]
 connection = socket.socket(socket.AF_UNIX)
 connection.connect("\0" + re.search(r'"@(\w+)"', (process / config).read_text())[1])
-connection.sendall(b"CONNECT localhost:1 HTTP/1.1\r\n\r\n")
+port = 2 if "twins.kedge.dev" in sys.argv[2] else 1
+connection.sendall(f"CONNECT localhost:{port} HTTP/1.1\r\n\r\n".encode())
 connection.recv(1024)
 context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 context.check_hostname, context.verify_mode = False, ssl.CERT_NONE

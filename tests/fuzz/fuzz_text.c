@@ -7,6 +7,7 @@
 
 #include "shim/app/doctor/public_text.h"
 #include "shim/app/fleet/command_route.h"
+#include "shim/app/fleet/twin_route.h"
 #include "shim/app/fleet/zone_file.h"
 #include "shim/app/machine/k3s_guard.h"
 #include "shim/app/machine/k3s_settings.h"
@@ -137,6 +138,25 @@ static void check_command(struct bytes target)
 	fuzz_must(command_route_parse(is_post, bytes_of_string(printed), &again));
 	fuzz_must(!strcmp(request.path, again.path) && !strcmp(request.value, again.value));
 	fuzz_must(request.call.flag_count == again.call.flag_count);
+}
+
+/* The twin gets the same request, without the path that names the site. */
+static void check_twin_head(struct bytes head)
+{
+	struct buffer forwarded = BUFFER_INIT(2 * head.size);
+	struct twin_request request;
+	size_t removed;
+
+	if (!twin_route_parse(head, &request))
+		return;
+	removed = strlen(TWIN_SITES TWIN_PROXY) + strlen(request.site);
+	fuzz_must(!memcmp(head.data + request.method.size + strlen(" " TWIN_SITES), request.site,
+			  strlen(request.site)));
+	fuzz_must(twin_route_format(&request, &forwarded));
+	if (!request.is_upgrade)
+		forwarded.size -= strlen("Connection: close\r\n");
+	fuzz_must(forwarded.size + removed - head.size <= strlen("/"));
+	buffer_fini(&forwarded);
 }
 
 static bool declares(const struct request_type *type, const char *entry)
@@ -411,6 +431,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		{"k3s", .of_bytes = check_k3s_file},
 		{"unit", .of_bytes = check_k3s_unit},
 		{"saved", .of_json = check_saved_settings},
+		{"twin", .of_bytes = check_twin_head},
 		{"routes", .of_string = check_routes},
 		{"keyring", .of_bytes = check_keyring},
 		{"repository", .of_string = check_repository},

@@ -3,10 +3,13 @@
 #
 # pod_access.sh : logs, exec, attach, cp and port-forward through a twin, with real API servers and kubectl.
 #
+# The protocols are also tried through the fleet's address, by a user who has only a token, and so is Helm.
+#
 # kwok is the kubelet. It runs commands on this machine for any client, so the test has its own network. kwok loses exit
 # statuses and the end of standard input, which tests/shop checks. Accepts HUB=etcd. Ends with "N passed, N failed".
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
+helm_bin=$("$root/tests/fleet/clients/build.sh" helm)/helm || exit $?
 # shellcheck source=tests/fleet/twin/own_network.sh
 . "$root/tests/fleet/twin/own_network.sh"
 # shellcheck source=tests/fleet/lib.sh
@@ -126,6 +129,36 @@ test_audit() {
 	check "it has no arguments" omits 'printf|started' cat "$log"
 }
 
+# It uses the same twin as the service, which keeps running.
+test_through_fleet() {
+	local protocol conf=$work/ann.conf
+	local twin=(timeout 120 kubectl --kubeconfig "$conf" -n shop) helm=("$helm_bin" --kubeconfig "$conf" -n shop)
+	echo secret,ann,ann,team >"$work/tokens"
+	fleet_serve_start --twins 2 --control-socket "$work/hub/data/kedge.sock" --kube-apiserver-arg "token-auth-file=$work/tokens"
+	check "the team gets its role" fleet create clusterrolebinding team --clusterrole kedge:site-user --group team
+	check "and rights at the site" site create clusterrolebinding team --clusterrole cluster-admin --group team
+	fleet config view --raw -o json | jq '.users[0].user = {token: "secret"}' >"$work/team.conf"
+	"$kedge" fleet kubeconfig berlin --kubeconfig "$work/team.conf" >"$conf"
+	check "logs arrive through the fleet" eventually twin logs web
+	background fleet_follow "${twin[@]}" logs -f web
+	check "they are followed" shows fleet_follow first
+	log_line forwarded
+	check "a new line arrives through the fleet" shows fleet_follow forwarded
+	for protocol in spdy translated; do
+		test_protocol $protocol
+		end_process "$work/$protocol/kedge.pid" TERM
+	done
+	rm "$work/runs"
+	check "Helm installs" "${helm[@]}" install till "$root/tests/fleet/roles/chart" --set workloads=false
+	check "Helm upgrades" "${helm[@]}" upgrade till "$root/tests/fleet/roles/chart" --reuse-values --set version=2 --wait
+	check "Helm lists the release" ends_with 0 deployed "${helm[@]}" list
+	check "the site has it" eventually prints 2 site get configmap till -o 'jsonpath={.data.version}'
+	check "the fleet has nothing of it" prints_nothing fleet get configmaps,secrets -n shop -o name
+	check "the twin's log names the user" \
+		jq -es 'any(.object == "pods/shop/web/exec" and .user == "ann")' "$work/fleet/pki/twins/berlin.log"
+	fleet_serve_stop
+}
+
 test_broken_link() {
 	local protocol
 	background follow "${twin[@]}" logs -f web
@@ -163,6 +196,7 @@ HTTPS_PROXY=http://127.0.0.1:3128 NO_PROXY=127.0.0.1 cloud_start berlin --contro
 test_levels
 test_boundary
 test_roles
+test_through_fleet
 for protocol in "${protocols[@]}"; do test_protocol "$protocol"; done
 test_audit
 test_broken_link

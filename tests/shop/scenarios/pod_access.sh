@@ -4,9 +4,10 @@
 # kubectl logs, exec, attach, cp and port-forward give the same output and exit status at the twin as at the site.
 
 websockets=true
+twin_config=/var/lib/kedge/twins/berlin/admin.conf
 with_kubectl() { # till|hub SCRIPT
 	local config=/etc/rancher/k3s/k3s.yaml
-	[ "$1" = till ] || config=/var/lib/kedge/twins/berlin/admin.conf
+	[ "$1" = till ] || config=$twin_config
 	on "$1" env KUBECONFIG=$config KUBECTL_REMOTE_COMMAND_WEBSOCKETS="$websockets" \
 		KUBECTL_PORT_FORWARD_WEBSOCKETS="$websockets" timeout 600 bash -o pipefail -c "$2" </dev/null
 }
@@ -63,9 +64,20 @@ declare_websockets() {
 		--patch '{"status": {"declaredFeatures": ["ExtendWebSocketsToKubelet"]}}'
 }
 
+# A user whose certificate the fleet accepts, and who has no other file of the hub.
+add_user() {
+	on hub bash -ec 'cd /root; fleet=/var/lib/kedge/fleet; cp $fleet/admin.conf team.conf; export KUBECONFIG=team.conf
+		kubectl create clusterrolebinding team --clusterrole kedge:site-user --group team
+		openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=ann/O=team -CA $fleet/ca.crt -CAkey $fleet/ca.key \
+			-keyout ann.key -out ann.crt
+		kubectl config set-credentials fleet-admin --client-certificate ann.crt --client-key ann.key
+		kedge fleet kubeconfig berlin >berlin.conf' &&
+		kube till create clusterrolebinding team --clusterrole cluster-admin --group team
+}
+
 websocket_routes() { twin berlin get --raw /metrics | grep -oE '"(proxied_to_kubelet|translated_at_apiserver)"' | sort -u; }
 
-verify "the hub starts" start_hub || return
+verify "the hub starts" start_fleet || return
 verify "the shop machine starts" machine till 10.0.0.21 || return
 verify "the site is set up" set_up_site || return
 await "its node is ready" node_ready till || return
@@ -89,7 +101,19 @@ for protocol in WebSocket SPDY; do
 		'kubectl exec web -- head -c 3000000 /dev/urandom'
 	websockets=false
 done
+verify "a user gets a kubeconfig from the fleet's" add_user
+twin_config=/root/berlin.conf
+await "it reaches the twin" shows ann with_kubectl hub 'kubectl get pods && kubectl auth whoami'
+verify "through the fleet: logs -f shows new lines" same 0 newer 'coproc kubectl logs -f talker --tail 1; trap "kill $!" EXIT
+	read -r <&"${COPROC[0]}" && kubectl exec talker -- sh -c "echo newer >/proc/1/fd/1" && head -n 1 <&"${COPROC[0]}"'
+compare_streams "SPDY through the fleet"
 websockets=true
+compare_streams "WebSocket through the fleet"
+verify "through the fleet: a slow reader gets the end of the output" prints 3000000 with_kubectl hub \
+	'kubectl exec web -- head -c 3000000 /dev/urandom | { sleep 20; wc -c; }'
+verify "through the fleet: a session outlasts a minute" prints late with_kubectl hub 'kubectl exec web -- sh -c "sleep 65; echo late"'
+verify "the twin's log names the user" on hub grep 'web/exec.*"user":"ann"' /var/lib/kedge/fleet/twins/berlin.log
+twin_config=/var/lib/kedge/twins/berlin/admin.conf
 verify "the Node accepts WebSocket" declare_websockets
 compare_streams "WebSocket to kedge"
 verify "a slow link delivers all of exec" copy_slowly 'kubectl exec web -- sh -c "head -c 3000000 /dev/urandom | tee /tmp/file"'

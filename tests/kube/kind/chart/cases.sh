@@ -148,6 +148,21 @@ test_roles() {
 	soon "the twin's audit log has the attempt" is_audited twin-berlin deployer default/web '403 Forbidden'
 }
 
+test_gateway() {
+	local through=(kubectl --kubeconfig "$work/gateway.conf" -n default)
+	once "a signed-in user gets a kubeconfig" into gateway.conf "$kedge" fleet kubeconfig berlin --kubeconfig "$work/viewer.conf"
+	once "it needs a role at the fleet" ends_with 1 sites/proxy "${through[@]}" auth whoami
+	once "the user gets it" fleet create clusterrolebinding sites --clusterrole kedge:site-user --group oidc:support
+	soon "the twin's RBAC applies" ends_with 1 'cannot list resource "pods"' "${through[@]}" get pods
+	once "the site grants rights" kubectl -n default create rolebinding "support-$mode" --clusterrole edit --group oidc:support
+	soon "the user changes an object" "${through[@]}" annotate --overwrite deployment web "through=$mode"
+	soon "the site gets the change" prints "$mode" kubectl -n default get deployment web -o 'jsonpath={..through}'
+	soon "the audit log names the user" is_audited fleet viewer default/web 'done'
+	[ "$mode" = etcd ] ||
+		soon "a command runs in a Pod" prints 'hello from the edge' "${through[@]}" exec deployment/web -- cat /tmp/index.html
+	once "the site withdraws the rights" kubectl -n default delete rolebinding "support-$mode"
+}
+
 test_upgrade() {
 	local before settings=(--set-file "hub.rules=$work/rules.yaml" --set fleet.host=fleet.example.com)
 	[ "$mode" = etcd ] || settings+=(--set audit.destination=volume)

@@ -22,8 +22,8 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$here/cases.sh"
 
 declare -A CASES=(
-	[volume]="install twin roles upgrade wrong_settings pod_loss reinstall other_mode backup without_helm"
-	[etcd]="install twin roles upgrade wrong_settings pod_loss reinstall other_mode rotation without_helm"
+	[volume]="install twin roles gateway upgrade wrong_settings pod_loss reinstall other_mode backup without_helm"
+	[etcd]="install twin roles gateway upgrade wrong_settings pod_loss reinstall other_mode rotation without_helm"
 )
 [[ ${1:-} && ${2:-volume} =~ ^(volume|etcd)$ ]] || die "usage: run.sh BUNDLE [volume|etcd [CASE...]]"
 docker info >/dev/null 2>&1 || skip "no container engine answers here (docker info)"

@@ -116,6 +116,7 @@ fleet:
   host: $node_ip
   port: 30443
   service: {type: NodePort, nodePort: 30443}
+  twins: 2
   extraArgs: [--quiet-period=2s]
 twins:
 - {site: berlin, port: 443, service: {type: NodePort, nodePort: 30444}}
