@@ -123,7 +123,6 @@ static bool write_page(struct buffer *page, struct etcd_client *etcd, int64_t st
 		 step_s},
 		{"twin_servers", "The API servers of twins that are running or starting.",
 		 twins->servers},
-		{"twin_servers_limit", "The value of --twins.", twins->places},
 		{"twin_server_starts_total", "Starts of the API servers of twins.", twins->starts},
 		{"twin_connections", "Open requests for twins, including watches.", twins->visits},
 	};

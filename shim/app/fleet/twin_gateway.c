@@ -81,8 +81,7 @@ static int check_twin(struct twin_gateway *gateway, const struct twin_request *r
 
 	if (status)
 		return status;
-	if ((!twin_pool_serves(gateway->pool, request->site) &&
-	     twin_content_check(gateway->client, request->site, problem)) ||
+	if (twin_content_check(gateway->client, request->site, problem) ||
 	    (request->writes_secret &&
 	     twin_content_is_encrypted(gateway->client, request->site, &is_encrypted, problem)))
 		return FAILED;

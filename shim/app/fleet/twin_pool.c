@@ -266,18 +266,6 @@ void twin_pool_leave(struct twin_pool *pool, struct twin_visit *visit)
 
 /* --- the pool --------------------------------------------------------------------------------- */
 
-bool twin_pool_serves(struct twin_pool *pool, const char *site)
-{
-	const struct twin_place *place;
-	bool serves;
-
-	pthread_mutex_lock(&pool->lock);
-	place = find_place(pool, site);
-	serves = place && place->is_active;
-	pthread_mutex_unlock(&pool->lock);
-	return serves;
-}
-
 void twin_pool_drop(struct twin_pool *pool, const char *site)
 {
 	struct twin_place *place;
@@ -292,8 +280,7 @@ void twin_pool_drop(struct twin_pool *pool, const char *site)
 void twin_pool_usage(struct twin_pool *pool, struct twin_usage *ret_usage)
 {
 	pthread_mutex_lock(&pool->lock);
-	*ret_usage =
-		(struct twin_usage){.places = (int64_t)pool->place_count, .starts = pool->starts};
+	*ret_usage = (struct twin_usage){.starts = pool->starts};
 	for (size_t i = 0; i < pool->place_count; i++)
 		if (pool->places[i].is_active && pool->places[i].site[0])
 			memcpy(ret_usage->sites[ret_usage->servers++], pool->places[i].site,

@@ -42,7 +42,7 @@ enum twin_answer {
 };
 
 struct twin_usage {
-	int64_t places, servers, visits, starts;
+	int64_t servers, visits, starts;
 	char sites[TWIN_PLACES_MAX][TWIN_NAME_BYTES]; /* the first `servers` are set */
 };
 
@@ -56,7 +56,6 @@ bool twin_pool_enter(struct twin_pool *pool, struct twin_visit *visit);
 enum twin_answer twin_pool_ask(struct twin_pool *pool, struct twin_visit *visit);
 void twin_pool_leave(struct twin_pool *pool, struct twin_visit *visit);
 
-bool twin_pool_serves(struct twin_pool *pool, const char *site);
 /* Stops the site's server, even if it has connections. */
 void twin_pool_drop(struct twin_pool *pool, const char *site);
 void twin_pool_usage(struct twin_pool *pool, struct twin_usage *ret_usage);
