@@ -204,7 +204,7 @@ int location_find(const struct location_flags *flags, struct location *location)
 		status = set_directory(location, "", variable("ETCD_DATA_DIR"));
 	else
 		status = find_default(flags->asks_server, location);
-	if (!status && flags->uses_data_dir)
+	if (!status && flags->uses_data_dir && !flags->needs_no_access)
 		status = check_data_dir(flags, location);
 	return status || !socket ? status : set_path(location->control_socket, "", socket);
 }

@@ -28,7 +28,8 @@ struct location_flags {
 	const char *config_file;
 	const char *control_socket;
 	bool asks_server;
-	bool uses_data_dir; /* even if the control socket is given */
+	bool uses_data_dir;   /* even if the control socket is given */
+	bool needs_no_access; /* only the paths are wanted, so the directory may be hidden */
 };
 
 /* Returns an exit status; errors go to stderr. */

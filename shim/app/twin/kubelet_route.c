@@ -29,7 +29,8 @@ void kubelet_route_init(struct kubelet_route *route, const struct invocation *ca
 {
 	struct location_flags flags = {.control_socket = invocation_text(call, "--control-socket"),
 				       .config_file = invocation_text(call, "--config-file"),
-				       .asks_server = true};
+				       .asks_server = true,
+				       .needs_no_access = true};
 	const char *variable = getenv("KEDGE_CONTROL_SOCKET");
 	struct location location = {0};
 
