@@ -151,7 +151,7 @@ test_roles() {
 test_gateway() {
 	local through=(kubectl --kubeconfig "$work/gateway.conf" -n default)
 	once "a signed-in user gets a kubeconfig" into gateway.conf "$kedge" fleet kubeconfig berlin --kubeconfig "$work/viewer.conf"
-	once "it needs a role at the fleet" ends_with 1 sites/proxy "${through[@]}" auth whoami
+	once "it needs a role at the fleet" ends_with 1 Forbidden "${through[@]}" get pods
 	once "the user gets it" fleet create clusterrolebinding sites --clusterrole kedge:site-user --group oidc:support
 	soon "the twin's RBAC applies" ends_with 1 'cannot list resource "pods"' "${through[@]}" get pods
 	once "the site grants rights" kubectl -n default create rolebinding "support-$mode" --clusterrole edit --group oidc:support

@@ -58,8 +58,8 @@ remove_cluster() {
 	stop_oslo
 	docker rm -f -v $NODE >/dev/null 2>&1
 	[ ! -e "$work/owns-network" ] || docker network rm kind >/dev/null
-	rm -rf "$work/$CLUSTER.conf" "$work/pki" "$work/owns-network" "$work/bin/docker"
 	engine_restore
+	rm -rf "$work/$CLUSTER.conf" "$work/pki" "$work/owns-network" "$work/bin/docker"
 }
 
 start_oslo() { # with the token on standard input
