@@ -3,9 +3,12 @@
 """commands.py [KEDGE] : walks the command table, and checks what all commands share: parsing, help, completion,
 output formats, the data directory, file ownership, dry runs and `status --check`."""
 import binascii
+import glob
 import json
 import os
+import pathlib
 import pty
+import re
 import shlex
 import shutil
 import socket
@@ -159,6 +162,22 @@ def walk_table(commands, recorder):
     ok("no refused command changes a file", tree() == before)
     ok("a typo gets a suggestion", "--hold" in kedge("resume", "--hlod").stderr)
     ok("so does a mistyped command", "pair switchover" in kedge("pair", "swich").stderr)
+
+
+def check_overview(commands):
+    """The main help lists each command once: first those of a new user, and last those that the units run."""
+    sections = [re.findall(r"^  (\S+)", section, re.M) for section in kedge("--help").stdout.split("\n\n")
+                if section.splitlines()[0].endswith(":")]
+    listed = sorted(name for section in sections for name in section)
+    ok("the overview lists each command once",
+       listed == sorted(command["name"] for command in commands if " " not in command["name"]), listed)
+    ok("the overview has no empty section", all(sections), sections)
+    ok("the overview begins with a few commands for a new user",
+       len(sections[0]) < 10 and {"setup", "status", "site", "join", "twin"} <= set(sections[0]), sections[0])
+    in_units = {name for unit in glob.glob(f"{TOP}/deploy/systemd/*.service")
+                for name in re.findall(r"^ExecStart=\S*/kedge (\S+)", pathlib.Path(unit).read_text(), re.M)}
+    ok("the overview ends with commands that the units run", "k3s" in sections[-1] and set(sections[-1]) <= in_units,
+       sections[-1])
 
 
 def check_examples(commands, recorder):
@@ -424,6 +443,7 @@ def main():
         commands = result("help")["commands"]
         try:
             walk_table(commands, recorder)
+            check_overview(commands)
             check_examples(commands, recorder)
             check_requests(recorder)
             check_yaml(recorder)

@@ -11,6 +11,7 @@
 
 #define LINE_BYTES 256
 #define HELP_COLUMN 30 /* where the description of a flag begins */
+#define SUMMARY_COLUMN 14 /* where the summary of a command begins in the overview */
 
 /* --- text ------------------------------------------------------------------------------------- */
 
@@ -66,17 +67,51 @@ static const char *flag_label(const struct command_flag *flag, char line[LINE_BY
 	return line;
 }
 
+/* The overview lists these commands before and after the areas, instead of in their own. */
+static const char *const first_commands[] = {"setup", "serve", "status", "doctor",    "snapshot",
+					     "site",  "join",  "twin",	 "conflicts", NULL};
+static const char *const systemd_commands[] = {"witness", "k3s", "upgrade", NULL};
+
+static bool is_listed(const char *const *names, const struct command *command)
+{
+	for (; *names; names++)
+		if (strcmp(*names, command->name) == 0)
+			return true;
+	return false;
+}
+
+static void print_selection(FILE *to, const char *title, const char *const *names)
+{
+	fprintf(to, "\n%s:\n", title);
+	for (; *names; names++)
+		print_entry(to, *names, command_find(*names)->summary, SUMMARY_COLUMN);
+}
+
+/* Prints nothing, not even the title, if the selections have all commands of the area. */
+static void print_area(FILE *to, const struct command_area *area)
+{
+	bool has_title = false;
+
+	for (const struct command *command = area->commands; command->name; command++) {
+		if (!command_word_in(command, NULL) || is_listed(first_commands, command) ||
+		    is_listed(systemd_commands, command))
+			continue;
+		if (!has_title)
+			fprintf(to, "\n%s:\n", area->title);
+		has_title = true;
+		print_entry(to, command->name, command->summary, SUMMARY_COLUMN);
+	}
+}
+
 static void print_overview(FILE *to)
 {
 	fputs("kedge is an etcd-compatible datastore for Kubernetes at the edge.\n\n"
 	      "Usage: kedge COMMAND [flags]\n",
 	      to);
-	for (const struct command_area *area = command_areas; area->title; area++) {
-		fprintf(to, "\n%s:\n", area->title);
-		for (const struct command *command = area->commands; command->name; command++)
-			if (command_word_in(command, NULL))
-				print_entry(to, command->name, command->summary, 14);
-	}
+	print_selection(to, "Start with these commands", first_commands);
+	for (const struct command_area *area = command_areas; area->title; area++)
+		print_area(to, area);
+	print_selection(to, "Commands that systemd runs for you", systemd_commands);
 	fputs("\nRun `kedge help COMMAND` for the flags and examples of a command.\n"
 	      "To get started, run `kedge serve --data-dir DIR`, then start kube-apiserver with\n"
 	      "--etcd-servers=http://127.0.0.1:2379.\n",
