@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The commands of a page, as typed and in its order."""
 import re
+from pathlib import Path
 from typing import NamedTuple
 
 INLINE = re.compile(r"`((?:kedge|make|etcdctl) [^`]+)`")
@@ -65,3 +66,22 @@ def commands_of(page: str, text: str) -> list[Command]:
         if number not in inside:
             found += [Command(page, number + 1, match.replace("\\|", "|"), "", True) for match in INLINE.findall(line)]
     return sorted(found, key=lambda command: command.line)
+
+
+def commands_at(place: str) -> list[Command]:
+    """The commands of PAGE, or of the section PAGE#ANCHOR with its subsections."""
+    page, _, anchor = place.partition("#")
+    text = Path(page).read_text(encoding="utf-8")
+    found = commands_of(page, text)
+    if not anchor:
+        return found
+    lines = text.split("\n")
+    inside = {first + i for first, block in blocks_of(lines).items() for i in range(len(block))}
+    headings = [(number, len(match[1]), re.sub(r"[^\w -]", "", match[2].lower()).replace(" ", "-"))
+                for number, line in enumerate(lines)
+                if number not in inside and (match := re.fullmatch("(#+) (.*)", line))]
+    for start, level, name in headings:
+        if name == anchor:
+            end = next((number for number, other, _ in headings if number > start and other <= level), len(lines))
+            return [command for command in found if start < command.line <= end]
+    raise ValueError(f"{page} has no section {anchor}")

@@ -16,7 +16,7 @@ import sys
 import time
 from pathlib import Path
 
-from commands import Command, commands_of
+from commands import Command, commands_at
 from machine import Machine, shell_word
 from steps import Step, read_pages, read_steps
 
@@ -163,7 +163,7 @@ class Walk:
     def read(self, page: str) -> None:
         steps = [step for step in self.steps if step.page == page]
         done_to = 0
-        for command in commands_of(page, Path(page).read_text(encoding="utf-8")):
+        for command in commands_at(page):
             self.look_at_version(command)
             text = command.text.lstrip()
             step = next((step for step in steps if not step.is_used and text.startswith(step.begins)), None)
@@ -197,12 +197,16 @@ def wire(site: Machine, hub: Machine) -> None:
 
 
 def forgotten() -> list[str]:
-    """User pages that are part of no journey."""
+    """User pages that are part of no journey, and commands in the sections that no journey follows."""
     pages = {"README.md", "docs/alerts.md", "tests/bench/README.md"}
     for directory in ("tutorials", "how-to", "reference", "concepts"):
         pages |= {str(page) for page in Path("docs", directory).glob("*.md")}
     pages -= RUN_ELSEWHERE
-    return sorted(pages - {page for journey in JOURNEYS.rglob("*.steps") for page in read_pages(journey)})
+    places = {place for journey in JOURNEYS.rglob("*.steps") for place in read_pages(journey)}
+    listed = {place.partition("#")[0] for place in places}
+    followed = {command for place in places for command in commands_at(place)}
+    return sorted(pages - listed) + [f"{page}:{command.line}" for page in sorted(pages & listed)
+                                     for command in commands_at(page) if command not in followed]
 
 
 def find_programs(is_long: bool, journeys: list[Path]) -> bool:

@@ -4,6 +4,7 @@
 A command without an entry runs as it is printed, and must exit with status 0 within 20 s.
 
     = PAGE                the entries that follow belong to this page
+    = PAGE#ANCHOR         the journey follows only this section of the page, with its subsections
     BEGIN                 a command that begins with this text; an entry without such a command fails
         on hub            run it on the second machine; the default is the machine "site"
         first COMMAND     set up what the page takes for granted; "@hub COMMAND" runs on the second machine
