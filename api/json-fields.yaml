@@ -113,7 +113,7 @@ outputs:
         state: An older form of `status`
         engine, failure: The state of the sync engine, normally `ready`, and the cause if it has failed
         hub-addresses: >-
-          Whether the site has [the hub's addresses](../how-to/manage-sites.md#change-the-hubs-addresses): `current`,
+          Whether the site has [the hub's addresses](../how-to/reach-the-hub.md#change-the-hubs-addresses): `current`,
           `outdated` or `unknown`. Absent at a single hub that advertises nothing.
         invited: True while the site has a token that it has not used
         paused: True while sync is paused

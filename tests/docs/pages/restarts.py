@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""restarts.py : the shipped units under this machine's version of systemd, as docs/how-to/install.md describes them.
+"""restarts.py : the shipped units under this machine's version of systemd, as the manual describes them.
 
 A crash must leave the socket open. Only a failure that a restart cannot fix may reach kedge-failed.target.
 """

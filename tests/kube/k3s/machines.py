@@ -51,7 +51,7 @@ def make_bridge():
 
 def datastore_settings():
     """The lines that the manual tells users to add."""
-    page = (ROOT / "docs/how-to/install.md").read_text()
+    page = (ROOT / "deploy/distributions.md").read_text()
     return "".join(re.findall(r"^datastore-.*\n", page, re.MULTILINE))
 
 
