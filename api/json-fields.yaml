@@ -136,7 +136,7 @@ outputs:
         service-ranges: For a site at another hub, the ranges of cluster IPs that the site reports
         roots, compared: Whether the state hashes were `equal` or `DIFFERENT` at the last comparison, and its time
         stalled, stalled-ms, stalled-why: >-
-          The [cause of a stall](../how-to/manage-sites.md#fix-stalled-replication), its duration and an explanation
+          The [cause of a stall](../alerts.md#kedgesyncstalled), its duration and an explanation
         waits-for: What replication is waiting for, such as free space at the peer
         mismatched-keys: >-
           Up to eight keys that [differ because of damage](../how-to/resolve-conflicts.md#settle-a-mismatch)
@@ -171,7 +171,7 @@ outputs:
         revision: This member's revision
         waiting: >-
           At a site that has had no leader for 20 s: the ID of the `pair`, the `member`, its `epoch` and `revision`, the
-          `state` that a [promotion from the hub](../how-to/operate-a-pair.md#promote-a-member-from-the-hub) must name,
+          `state` that a [promotion from the hub](../how-to/reconfigure-a-pair.md#promote-a-member-from-the-hub) must name,
           and the expected `verdict`, which is `granted` or a reason for a refusal
         promotion: >-
           The `id` and `verdict` of the hub's latest request. With `sync-hub-promotion`, also `pair`, `member` and

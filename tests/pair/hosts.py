@@ -178,8 +178,8 @@ class Box(Host):
         self.control("switch")
 
     def keep_address(self, check_url):
-        """By keepalived, as docs/how-to/set-up-high-availability.md has it."""
-        with open(f"{ROOT}/docs/how-to/set-up-high-availability.md", encoding="utf-8") as page:
+        """By keepalived, as docs/how-to/set-up-keepalived.md has it."""
+        with open(f"{ROOT}/docs/how-to/set-up-keepalived.md", encoding="utf-8") as page:
             recipe = re.search(r"^ *global_defs \{.*?(?=^ *```)", page.read(), re.M | re.S)[0]
         recipe = recipe.replace("10.0.0.10", ADDRESS).replace("--config /etc/keepalived/api.curl", check_url)
         with open(f"{self.work}/keepalived.conf", "w", encoding="utf-8") as file:

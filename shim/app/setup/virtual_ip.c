@@ -173,7 +173,7 @@ static void print_instance(struct managed_file *file, const struct virtual_ip *i
 			   call, call, call, has_disk ? "        disk\n" : "");
 }
 
-/* docs/how-to/set-up-high-availability.md explains the checks "api" and "disk". */
+/* docs/how-to/set-up-keepalived.md explains the checks "api" and "disk". */
 void virtual_ip_describe(struct setup *setup, const struct virtual_ip *ip,
 			 const struct control_plane *kube, struct managed_files *files)
 {
