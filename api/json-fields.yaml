@@ -139,7 +139,7 @@ outputs:
           The [cause of a stall](../alerts.md#kedgesyncstalled), its duration and an explanation
         waits-for: What replication is waiting for, such as free space at the peer
         mismatched-keys: >-
-          Up to eight keys that [differ because of damage](../how-to/resolve-conflicts.md#settle-a-mismatch)
+          Up to eight keys that [differ because of damage](../alerts.md#kedgesitesdiffer)
         mismatches: For a site at another hub, the number of such keys
         too-large-for-peer: The key that is [too large for the peer](../alerts.md#kedgekeytoolarge)
         too-large-for-etcd: >-

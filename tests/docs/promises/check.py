@@ -11,13 +11,14 @@ TESTS = pathlib.Path(__file__).resolve().parents[2]
 sys.path.append(str(TESTS / "lib"))
 from checks import check, finish  # noqa: E402
 
-PAGE, TABLE = TESTS.parent / "docs/concepts/security.md", TESTS / "docs/promises/table.txt"
+PAGES = [TESTS.parent / "docs/concepts/security.md", TESTS.parent / "docs/reference/security-details.md"]
+TABLE = TESTS / "docs/promises/table.txt"
 FUNCTION = re.compile(r"^(?:def |static void |(?=\w+\(\) [{(]))(\w+)\(.*\n(?:[\t {].*\n|\n)*", re.M)
 
 
 def passages():
-    """The paragraphs, list items and table rows of the page, without markup."""
-    text = re.sub(r"^#.*|^\|.*\n\|---.*", "", PAGE.read_text(), flags=re.M)
+    """The paragraphs, list items and table rows of the pages, without markup."""
+    text = re.sub(r"^#.*|^\|.*\n\|---.*", "", "\n".join(page.read_text() for page in PAGES), flags=re.M)
     text = re.sub(r"\]\([^)]*\)|[\[`*]", "", text)
     return [" ".join(part.split()) for part in re.split(r"\n(?=\n|- |\d+\. |\|)", text) if part.strip()]
 
@@ -59,7 +60,7 @@ def main():
     for entry in re.split(r"\n+(?=\S)", without_comments(TABLE).strip()):
         quotation, *tests = map(str.strip, entry.splitlines())
         found = [passage for passage in page if quotation in passage]
-        check(f"one passage of {PAGE.name} says: {quotation}", len(found) == 1, f"{len(found)} do")
+        check(f"one passage says: {quotation}", len(found) == 1, f"{len(found)} do")
         check(f"a test or a reason follows: {quotation}", tests)
         quoted.update(found)
         for name, _, case in (test.partition(": ") for test in tests):
