@@ -37,9 +37,10 @@ const struct command pair_commands[] = {
 			     " the hub that this site has joined."),
 			WITNESS_TOKEN_FILE,
 			FLAG("--policy", "safe|available",
-			     "What a member does if it reaches neither its peer nor the witness."
-			     " With safe (the default), it stops serving. With available, it keeps"
-			     " serving, and a split brain is merged when the members reconnect.")),
+			     "What a member does if it reaches neither the other member nor the "
+			     "witness. With safe (the default), it stops serving. With available, "
+			     "it keeps serving, and a split brain is merged when the members "
+			     "reconnect.")),
 		.traits = USES_DATA_DIR | REPORTS,
 		.run = pair_create_run,
 	},
@@ -84,18 +85,19 @@ const struct command pair_commands[] = {
 	},
 	{
 		.name = "pair promote",
-		.summary = "Make this member the leader while its peer is down",
+		.summary = "Make this member the leader while the other one is down",
 		.details = "Use this command when a member is not serving and automatic failover is"
-			   " not possible. Make sure that the peer is stopped first, or you risk a"
-			   " split brain.\n"
+			   " not possible. Make sure that the other member is stopped first, or "
+			   "you risk a split brain.\n"
 			   "At a hub, --site requests a forced promotion of that site's waiting "
 			   "member. The site must allow this with the option sync-hub-promotion.",
 		.examples = "kedge pair promote --dry-run\n"
 			    "kedge pair promote\n"
 			    "kedge pair promote --site berlin --peer-is-off",
 		.flags = FLAGS(
-			SWITCH("--force", "Promote even if this member is known to be behind."
-					  " Writes that only the peer has will be missing."),
+			SWITCH("--force",
+			       "Promote even if this member is known to be behind."
+			       " Writes that only the other member has will be missing."),
 			FLAG("--site", "NAME",
 			     "At a hub, promote the waiting member of this site."),
 			SWITCH("--peer-is-off", "With --site, confirm that the other machine is "
@@ -130,9 +132,9 @@ const struct command pair_commands[] = {
 	},
 	{
 		.name = "pair replace",
-		.summary = "Print a token for a machine that replaces the lost peer",
+		.summary = "Print a token for a machine that replaces the lost member",
 		.details = "Run this command on the remaining member, then `kedge pair join` on the"
-			   " new machine. The old peer can no longer connect.",
+			   " new machine. The old member can no longer connect.",
 		.examples = "kedge pair replace",
 		.flags = FLAGS(FLAG("--address", "IP:PORT[,IP:PORT]",
 				    "Where the new member reaches this one. Required if this member"
@@ -148,10 +150,10 @@ const struct command pair_commands[] = {
 		.summary = "Change the witness, the policy or addresses while the pair runs",
 		.details = "To change the witness or the policy, both members must be connected "
 			   "and in sync. Nothing changes unless both reach the new witness and the "
-			   "peer reaches every new address. After you reinstall a witness, run the "
-			   "command with its unchanged address.\n"
-			   "A member that is disconnected accepts new addresses for itself, its "
-			   "peer and the present witness.",
+			   "other member reaches every new address. After you reinstall a witness, "
+			   "run the command with its unchanged address.\n"
+			   "A member that is disconnected accepts new addresses for itself, the "
+			   "other member and the present witness.",
 		.examples = "kedge pair set --witness 10.0.0.8:2393 --witness-token-file token\n"
 			    "kedge pair set --policy available\n"
 			    "kedge pair set --address 10.0.1.1:2392 --peer-address 10.0.1.2:2392",
@@ -171,9 +173,9 @@ const struct command pair_commands[] = {
 	{
 		.name = "pair leave",
 		.summary = "Remove this member from its pair",
-		.details = "Stop the server first. A leader that was running without its peer keeps"
-			   " its data. On the other member, the database is renamed and the server"
-			   " starts empty.",
+		.details = "Stop the server first. A leader that was running alone keeps its data."
+			   " On the other member, the database is renamed and the server starts"
+			   " empty.",
 		.examples = "kedge pair leave",
 		.flags = FLAGS(DRY_RUN),
 		.traits = USES_DATA_DIR | REPORTS,

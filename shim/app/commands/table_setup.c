@@ -27,7 +27,7 @@
 	     "The other machine's new address, if the two do not find each other " \
 	     "through the virtual IP."), \
 	FLAG("--policy", "safe|available", \
-	     "Whether a machine that reaches neither its peer nor the witness " \
+	     "Whether a machine that reaches neither the other one nor the witness " \
 	     "stops (safe, the default), or serves and risks a split brain " \
 	     "(available).", \
 	     .kind = FLAG_CHOICE), \
@@ -37,7 +37,7 @@
 	SWITCH("--approve-from-hub", "Let operators at the hub approve the " \
 				     "deletions that the site holds."), \
 	SWITCH("--promote-from-hub", "Let operators at the hub promote a machine " \
-				     "of the pair whose peer does not return."), \
+				     "of the pair if the other does not return."), \
 	FLAG("--pod-access", "off|logs|all", \
 	     "Allow kubectl logs through the hub, or also exec, attach, cp and " \
 	     "port-forward. No level restricts kubectl debug. Default: off.", \
