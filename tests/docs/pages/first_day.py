@@ -39,6 +39,12 @@ def look_up_functions(page: str) -> None:
             names = []
 
 
+def look_up_directories(page: str) -> None:
+    """Those of the table of symptoms."""
+    for name in re.findall("`((?:shim|sync|api)[^`]*)`", between(page, "| Symptom |", "\n\n")):
+        ok(f"{name} is a directory", Path(name).is_dir())
+
+
 def between(text: str, begin: str, end: str = "") -> str:
     start = text.index(begin)
     return text[start:text.index(end, start)] if end else text[start:]
@@ -137,6 +143,7 @@ def do_exercises(page: str) -> None:
 def main() -> int:
     page = Path(PAGE).read_text(encoding="utf-8")
     look_up_functions(page)
+    look_up_directories(page)
     if sys.argv[1:] != ["--functions"]:
         do_exercises(page)
     print(f"{passed} passed, {failed} failed")
