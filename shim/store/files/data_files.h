@@ -2,8 +2,8 @@
 /* data_files.h - the table of all files in a data directory, and the roles that they show.
  *
  * Code that selects files asks this table instead of keeping a list of names.  A new file needs a
- * row here and in docs/reference/data-directory.md.  The tests compare the two, damage each file,
- * and fail if a server leaves a file that has no row.
+ * row here, and in docs/reference/data-directory.md or docs/internals/storage.md.  The tests
+ * compare these, damage each file, and fail if a server leaves a file that has no row.
  *
  * Threads: any; data_roles_of() may block on the disk. */
 #ifndef SHIM_STORE_FILES_DATA_FILES_H

@@ -189,7 +189,8 @@ def damaged_votes(site):
 
 
 def manual_lists_each_file(site):
-    text = (ROOT / "docs/reference/data-directory.md").read_text()
+    working = (ROOT / "docs/internals/storage.md").read_text().partition("### Working files")[2].partition("\n#")[0]
+    text = (ROOT / "docs/reference/data-directory.md").read_text() + working
     rows = re.findall(r"^\| (`[^|]+`) \| ([A-Z][a-z ]+) \|", text, re.MULTILINE)
     listed = sorted((name, damage.lower()) for names, damage in rows for name in re.findall(r"`([^`]+)`", names))
     require(f"the manual has each row once: {set(listed) ^ set(TABLE.items())}", listed == sorted(TABLE.items()))
