@@ -65,8 +65,8 @@ check "an audit flag replaces kedge's policy" omits audit-policy-file cat "$work
 check "with a warning if nothing is audited" ends_with 0 'nothing is audited' twin berlin --kube-apiserver-arg audit_log_maxage=1 -- true
 # The units hide the data directory. Without capabilities, the mode does that too.
 mkdir -m 0 "$work/hidden" && sed "s|^data-dir: .*|data-dir: $work/hidden|" "$work/hub.yaml" >"$work/hidden.yaml"
-check "a hidden data directory is no error" omits 'cannot use' env TMPDIR="$work/tmp" unshare --user \
-	"$kedge" twin berlin --config-file "$work/hidden.yaml" -- true
+with_hidden_data() { TMPDIR=$work/tmp unshare --user "$kedge" twin berlin --config-file "$work/hidden.yaml" -- true 2>&1; }
+check "a hidden data directory is no error" omits 'cannot use' with_hidden_data
 printf '\xef\xbb\xbfkind: AuthenticationConfiguration\r\n"anonymous":\r\n  enabled: false\r\n' >"$work/authentication"
 with_file=(berlin --kube-apiserver-arg "authentication-config=$work/authentication")
 check "a file may decide about anonymous requests" twin "${with_file[@]}" -- true
