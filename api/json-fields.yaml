@@ -151,7 +151,7 @@ outputs:
           that some of them moved to the conflict journal
         not-replicated: >-
           The number of objects in the twin that [do not reach the
-          site](../how-to/use-a-twin.md#find-objects-that-do-not-reach-the-site), up to 50
+          site](../reference/twins.md#find-objects-that-do-not-reach-the-site), up to 50
         not-replicated-objects: >-
           The `key`, the `cause` and the explanation `why` of each. It is absent for a site at another hub, and after
           the first 2 MiB of the output.
