@@ -47,8 +47,9 @@ static json_t *api_service(const char *version, const char *group, int port)
 	return json_pack("{ss ss s{ss++ s{ss ss}} so so}", "apiVersion",
 			 "apiregistration.k8s.io/v1", "kind", "APIService", "metadata", "name",
 			 version, ".", group, "labels", PLACEMENT_LABEL, "none",
-			 "kube-aggregator.kubernetes.io/automanaged", "onstart", "spec", spec,
-			 "status", pinned_status());
+			 "kube-aggregator.kubernetes.io/automanaged",
+			 port == COMMAND_API_PORT ? "onstart" : "false", "spec", spec, "status",
+			 pinned_status());
 }
 
 static enum err make_object(void *context, const struct kube_birth *birth, struct bytes old,
@@ -96,11 +97,11 @@ void command_registration_update(struct command_registration *registration,
 
 void command_registration_delete(struct etcd_client *etcd)
 {
-	const struct bytes keys[] = {BYTES_LITERAL(COMMANDS_KEY), BYTES_LITERAL(TWINS_KEY)};
+	const struct bytes key = BYTES_LITERAL(COMMANDS_KEY);
 	char problem[STORE_PROBLEM_BYTES];
 	struct etcd_txn_answer answer;
 
 	etcd_client_be_patient(etcd, &(struct etcd_patience){.call_ms = 2000, .again_ms = 1});
-	(void)etcd_txn(etcd, &(struct etcd_txn){.deletes = keys, .delete_count = 2}, NULL, &answer,
+	(void)etcd_txn(etcd, &(struct etcd_txn){.deletes = &key, .delete_count = 1}, NULL, &answer,
 		       problem);
 }

@@ -2,8 +2,10 @@
 /* command_registration.h - the APIServices and the Service that make the fleet API server pass the
  * requests for commands.kedge.dev and twins.kedge.dev to its egress socket.
  *
- * Every API server that starts, and every fleet server that stops, deletes the APIServices, so none
- * remains after a downgrade.  The fleet servers that serve an API write it again in each round.
+ * Every API server that starts, and every fleet server that stops, deletes the APIService of the
+ * commands, so it does not remain after a downgrade.  The other fleet servers write it again in
+ * each round.  That of the twins is never deleted: a request in the gap would get the status 404,
+ * which tells a client that its object does not exist.
  * Threads: the main thread.  Errors: a failure is logged when it begins. */
 #ifndef SHIM_APP_FLEET_COMMAND_REGISTRATION_H
 #define SHIM_APP_FLEET_COMMAND_REGISTRATION_H

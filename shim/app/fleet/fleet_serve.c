@@ -156,8 +156,7 @@ static int open_apis(struct fleet_service *fleet)
 	if (!status)
 		status = twin_gateway_open(&fleet->gateway, &fleet->server);
 	fleet->commands.serves_twins = fleet->gateway.pool;
-	if (fleet->gateway.pool)
-		fleet->settings.egress.next = &fleet->gateway.service;
+	fleet->settings.egress.next = &fleet->gateway.service;
 	return status;
 }
 

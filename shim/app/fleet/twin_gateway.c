@@ -20,6 +20,7 @@
 
 #define START_WAIT_MS 25000 /* kubectl gives up after 32 seconds. */
 #define BUSY_WAIT_MS 1000   /* in which short requests of others end */
+#define STORE_WAIT_S 10 /* for the checks of earlier requests */
 #define CONNECT_WAIT_MS 5000
 #define ASK_INTERVAL_MS 25
 #define REFUSED 403
@@ -98,6 +99,7 @@ static int check_request(struct egress_connection *connection, const struct twin
 {
 	struct twin_gateway *gateway = connection->service->context;
 	struct bytes user = visit->user;
+	struct timespec until;
 	int status = FAILED;
 
 	if (!user.size || slice_skip(&user, "system:")) {
@@ -106,7 +108,11 @@ static int check_request(struct egress_connection *connection, const struct twin
 			    "account of that name. Sign in as a person.");
 		return REFUSED;
 	}
-	pthread_mutex_lock(&gateway->client_lock);
+	clock_gettime(CLOCK_REALTIME, &until);
+	until.tv_sec += STORE_WAIT_S;
+	problem_say(visit->problem, ERR_TIMEOUT, "the hub's store does not answer.");
+	if (pthread_mutex_timedlock(&gateway->client_lock, &until))
+		return FAILED;
 	if (stays_connected(connection, 0))
 		status = check_twin(gateway, request, visit->problem);
 	pthread_mutex_unlock(&gateway->client_lock);
@@ -143,13 +149,16 @@ static int forward(struct egress_connection *connection, struct twin_visit *visi
 		   struct bytes head, int64_t start_ms)
 {
 	struct twin_gateway *gateway = connection->service->context;
+	int64_t busy_ms = child_now_ms();
 
 	while (stays_connected(connection, 0)) {
 		enum twin_answer answer = twin_pool_ask(gateway->pool, visit);
 
 		if (answer == TWIN_READY && relay(connection, visit, head))
 			return 0;
-		if (answer == TWIN_BUSY && child_now_ms() > start_ms + BUSY_WAIT_MS)
+		if (answer != TWIN_BUSY)
+			busy_ms = child_now_ms();
+		else if (child_now_ms() > busy_ms + BUSY_WAIT_MS)
 			return REFUSED;
 		if (answer == TWIN_FAILED || child_now_ms() > start_ms + START_WAIT_MS)
 			break;
@@ -185,6 +194,7 @@ static void visit_twin(struct egress_connection *connection, const struct twin_r
 
 static void serve(struct egress_connection *connection)
 {
+	const struct twin_gateway *gateway = connection->service->context;
 	struct bytes target = kubelet_http_target(connection->head, "GET");
 	struct twin_request request;
 
@@ -197,6 +207,9 @@ static void serve(struct egress_connection *connection)
 			"groups, are larger than 16 KiB.");
 	else if (slice_is(slice_until(target, '?'), TWIN_ROOT))
 		respond(connection, 200, DISCOVERY);
+	else if (!gateway->pool && twin_route_parse(connection->head, &request))
+		respond(connection, REFUSED,
+			"this fleet server serves no twins; see its flag --twins.");
 	else if (twin_route_parse(connection->head, &request))
 		visit_twin(connection, &request);
 	else if (slice_skip(&target, TWIN_ROOT))
@@ -221,16 +234,16 @@ int twin_gateway_open(struct twin_gateway *gateway, const struct apiserver *flee
 	char problem[STORE_PROBLEM_BYTES] = "out of memory";
 	struct rlimit files;
 
-	if (!places)
-		return EXIT_OK;
-	/* Each connection needs two descriptors, and a shell allows 1,024 by default. */
-	if (!getrlimit(RLIMIT_NOFILE, &files))
-		setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
 	gateway->service = (struct egress_service){.context = gateway,
 						   .has_port = has_port,
 						   .serve = serve,
 						   .is_aggregated_api = true};
 	pthread_mutex_init(&gateway->client_lock, NULL);
+	if (!places)
+		return EXIT_OK;
+	/* Each connection needs two descriptors, and a shell allows 1,024 by default. */
+	if (!getrlimit(RLIMIT_NOFILE, &files))
+		setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
 	gateway->pool = twin_pool_new(fleet->call, places);
 	if (!gateway->pool || etcd_client_new(&fleet->hub.access, &gateway->client, problem))
 		return verb_cannot(problem, "serve twins");

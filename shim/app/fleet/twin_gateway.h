@@ -19,7 +19,7 @@
 
 struct twin_gateway {
 	struct egress_service service;
-	struct twin_pool *pool; /* NULL: the gateway is off */
+	struct twin_pool *pool; /* NULL: the gateway is off, and refuses all requests */
 	pthread_mutex_t client_lock;
 	struct etcd_client *client; /* of the requests; guarded by client_lock */
 };

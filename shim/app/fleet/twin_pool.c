@@ -247,6 +247,9 @@ enum twin_answer twin_pool_ask(struct twin_pool *pool, struct twin_visit *visit)
 
 	pthread_mutex_lock(&pool->lock);
 	answer = visit->place ? TWIN_READY : take_place(pool, visit);
+	/* The connections that wait for a start may end soon after it. */
+	if (answer == TWIN_BUSY && pool->starting)
+		answer = TWIN_WAIT;
 	if (answer == TWIN_READY)
 		answer = use_place(visit->place, visit);
 	pthread_mutex_unlock(&pool->lock);
