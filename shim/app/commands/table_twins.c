@@ -5,7 +5,6 @@
 #include "shim/app/fleet/fleet_commands.h"
 #include "shim/app/fleet/fleet_init.h"
 #include "shim/app/fleet/fleet_serve.h"
-#include "shim/app/fleet/site_kubeconfig.h"
 #include "shim/app/fleet/twin_pool.h"
 #include "shim/app/get/get.h"
 #include "shim/app/twin/apiserver.h"
@@ -203,7 +202,7 @@ const struct command twin_commands[] = {
 				    .kind = FLAG_PATH),
 			       FLAG("--context", "NAME",
 				    "The fleet's context. Default: the current one.")),
-		.run = site_kubeconfig_run,
+		.run = fleet_kubeconfig_run,
 	},
 	{
 		.name = "fleet status",

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fleet_commands.h - `kedge fleet status`, `approve`, `reset` and `remove`. */
+/* fleet_commands.h - the commands of `kedge fleet` that are clients. */
 #ifndef SHIM_APP_FLEET_FLEET_COMMANDS_H
 #define SHIM_APP_FLEET_FLEET_COMMANDS_H
 
@@ -7,6 +7,7 @@
 
 int fleet_status_run(const struct invocation *call);
 int fleet_approve_run(const struct invocation *call);
+int fleet_kubeconfig_run(const struct invocation *call);
 int fleet_recover_run(const struct invocation *call);
 int fleet_reset_run(const struct invocation *call);
 int fleet_remove_run(const struct invocation *call);

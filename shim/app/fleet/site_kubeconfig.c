@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/fleet/site_kubeconfig.h"
+/* site_kubeconfig.c - derives a kubeconfig for a site's twin from one for the fleet. */
+#include "shim/app/fleet/fleet_commands.h"
 
 #include "shim/app/cli/verb.h"
 #include "shim/app/fleet/twin_route.h"
 #include "shim/app/twin/child.h"
 #include "shim/base/exit.h"
+#include "shim/base/slice.h"
 #include "sync/enrol/name.h"
 #include "sync/object/object_json.h"
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -66,6 +69,32 @@ static bool point_to_site(json_t *config, const char *site)
 	       !json_object_set_new(config, "current-context", json_string(site));
 }
 
+/* kubectl leaves the paths of a login program and a token relative to the file that names them. */
+static void make_absolute(const struct invocation *call, json_t *path)
+{
+	const char *list = invocation_text(call, "--kubeconfig"), *text = json_string_value(path);
+	char file[PATH_MAX], joined[2 * PATH_MAX];
+
+	if (!list)
+		list = getenv("KUBECONFIG");
+	if (!list || !list[0]) {
+		snprintf(file, sizeof(file), "%s/.kube/config",
+			 getenv("HOME") ? getenv("HOME") : "");
+		list = file;
+	}
+	for (struct bytes rest = bytes_of_string(list); text && text[0] != '/' && rest.size;) {
+		struct bytes entry = slice_cut(&rest, ':');
+		char found[PATH_MAX];
+
+		while (entry.size && entry.data[entry.size - 1] != '/')
+			entry.size--;
+		snprintf(joined, sizeof(joined), "%.*s%s", (int)entry.size,
+			 (const char *)entry.data, text);
+		if (realpath(joined, found) && !json_string_set(path, found))
+			return;
+	}
+}
+
 /* The text may contain a key or a token, so a file becomes private. */
 static int print(const json_t *config)
 {
@@ -78,15 +107,22 @@ static int print(const json_t *config)
 	return EXIT_OK;
 }
 
-int site_kubeconfig_run(const struct invocation *call)
+int fleet_kubeconfig_run(const struct invocation *call)
 {
+	const char *file = invocation_text(call, "--kubeconfig");
 	char problem[ENROL_PROBLEM_BYTES];
-	json_t *config = NULL;
+	json_t *config = NULL, *user;
 	int status;
 
 	if (!site_name_is_valid(bytes_of_string(call->argument), problem))
 		return verb_usage_error(call, "%s.", problem);
+	if (file && access(file, R_OK))
+		return verb_cannot(strerror(errno), "read %s", file);
 	status = read_context(call, &config);
+	user = json_array_get(json_object_get(config, "users"), 0);
+	make_absolute(call, object_json_at(user, "user.tokenFile"));
+	if (strchr(object_json_text(user, "user.exec.command"), '/'))
+		make_absolute(call, object_json_at(user, "user.exec.command"));
 	if (!status && !point_to_site(config, call->argument))
 		status = verb_cannot("kubectl has found no context with a server. Name the fleet's "
 				     "with --kubeconfig or --context.",

@@ -26,6 +26,8 @@ from machines import KEDGE, ROOT, Machine, metric, run_all, start_hub, values  #
 
 SITES = "/apis/twins.kedge.dev/v1alpha1/sites/"
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
+API_SERVICES = "/sites.fleet/registry/apiregistration.k8s.io/apiservices/"
+SITE_OBJECTS = "/sites.fleet/registry/kedge.dev/sites/"
 TEAM = "ann", "bob", "cy", "di"
 PLACES = 2
 
@@ -51,7 +53,8 @@ def children_of(pid):
 
 def is_gone(pid):
     with contextlib.suppress(OSError):
-        return ") Z " in Path(f"/proc/{pid}/stat").read_text()
+        status = Path(f"/proc/{pid}/status").read_text()
+        return "(zombie)" in status and "Threads:\t1\n" in status  # Its last thread closes its sockets.
     return True
 
 
@@ -77,6 +80,7 @@ class Fleet(Machine):
         self.start(f"--twins={PLACES}")
         self.must("create", "clusterrolebinding", "team", "--clusterrole=kedge:site-user", "--group=team")
         eventually("the team has its role", lambda: self.ask("ann", "nowhere")[1].startswith("cannot use the twin"))
+        eventually("the fleet knows the sites", lambda: set(values(self.hub, SITE_OBJECTS)) == set(names))
 
     def start(self, *flags):
         with open(self.log, "w") as log:
@@ -197,6 +201,13 @@ def everyday(site):
         fleet.visit("ann", name)
         require(f"it leads to {name}", fleet.must(f"--kubeconfig={name}.conf", f"--context={name}", "get",
                                                   "configmap/marker", "-o=jsonpath={.data.site}") == name)
+    (fleet.top / "home").mkdir()
+    (fleet.top / "home/token").write_text("ann")
+    config = {**json.loads((fleet.top / "berlin.conf").read_text()),
+              "users": [{"name": "fleet-admin", "user": {"tokenFile": "token"}}]}
+    (fleet.top / "home/config").write_text(json.dumps(config))
+    fleet.run("sh", "-c", 'KUBECONFIG=absent:home/config "$0" fleet kubeconfig berlin >ann.conf', KEDGE)
+    require("a relative path keeps its meaning", "ann" in fleet.must("--kubeconfig=ann.conf", "auth", "whoami"))
     fleet.must("--kubeconfig=oslo.conf", "--as=bob", "--as-group=team", "delete", "configmap/marker")
     soon("the fleet records who has impersonated", lambda: fleet.records("audit.log", detail="fleet, as bob"))
     servers = [server for pid in fleet.twins().values() for server in children_of(pid)]
@@ -214,9 +225,11 @@ def everyday(site):
     with fleet.watch("ann", "berlin"):
         fleet.stop()
     require("a stop leaves nothing", fleet.process.returncode == 0 and not list((fleet.top / "tmp").iterdir()))
+    require("the API stays registered, because a 404 would mean that an object is gone",
+            "v1alpha1.twins.kedge.dev" in values(fleet.hub, API_SERVICES))
     fleet.start()
-    require("the gateway is off by default", fleet.kubectl("--kubeconfig=berlin.conf", "get", "configmaps").returncode)
-    require("and starts nothing", not fleet.twins())
+    fleet.refuses("ann", "berlin", "serves no twins")
+    require("the gateway is off by default", not fleet.twins())
 
 
 def refusals(site):
@@ -266,6 +279,9 @@ def refusals(site):
 
 def limits(site):
     fleet = Fleet(site, ["berlin", "oslo", "rome"])
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        answers = list(pool.map(lambda name: fleet.ask("ann", name), ["berlin", "oslo"]))
+    require(f"short requests wait for each other: {answers}", all(status != 403 for status, _ in answers))
     with contextlib.ExitStack() as watches:
         fleet.visit("ann", "berlin")
         first = watches.enter_context(fleet.watch("ann", "berlin"))
