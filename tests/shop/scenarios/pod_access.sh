@@ -109,8 +109,8 @@ verify "through the fleet: logs -f shows new lines" same 0 newer 'coproc kubectl
 compare_streams "SPDY through the fleet"
 websockets=true
 compare_streams "WebSocket through the fleet"
-verify "through the fleet: a slow reader gets the end of the output" prints 3000000 with_kubectl hub \
-	'kubectl exec web -- head -c 3000000 /dev/urandom | { sleep 20; wc -c; }'
+verify "through the fleet: a slow link delivers the end of the output" copy_slowly \
+	'kubectl exec web -- head -c 3000000 /dev/urandom'
 verify "through the fleet: a session outlasts a minute" prints late with_kubectl hub 'kubectl exec web -- sh -c "sleep 65; echo late"'
 verify "the twin's log names the user" on hub grep 'web/exec.*"user":"ann"' /var/lib/kedge/fleet/twins/berlin.log
 twin_config=/var/lib/kedge/twins/berlin/admin.conf
