@@ -7,7 +7,7 @@
 #ifndef SHIM_BASE_VERSION_H
 #define SHIM_BASE_VERSION_H
 
-#define KEDGE_VERSION "0.6.0"
+#define KEDGE_VERSION "0.7.0"
 #define ETCD_API_VERSION "3.7.3"
 #define ETCD_CLUSTER_VERSION "3.7.0"
 #define ETCD_DOWNGRADE_VERSION "3.6.0" /* the one before, which must take kedge's snapshots */
