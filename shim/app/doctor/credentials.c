@@ -110,5 +110,5 @@ void doctor_credentials(struct doctor *doctor, const struct enrol_identity *iden
 			     "Wait until `kedge status` shows that the site is in sync, and check "
 			     "`kedge pending list`",
 			     "this machine has not received the data of the site that it replaces, "
-			     "so k3s cannot start yet");
+			     "so Kubernetes must not start yet");
 }
