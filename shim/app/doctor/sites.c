@@ -25,7 +25,7 @@
 #include <unistd.h>
 
 #define CONNECT_TIMEOUT_S 5
-#define CHILD_TIMEOUT_S (CONNECT_TIMEOUT_S + 1)
+#define CHILD_TIMEOUT_S (2 * CONNECT_TIMEOUT_S + 1) /* The lookup gets that time too. */
 #define SECONDS_PER_DAY 86400
 
 /* --- the route to a hub ----------------------------------------------------------------------- */
