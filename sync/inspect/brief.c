@@ -7,7 +7,7 @@
 static bool put_choice(struct reply *reply, const struct choice *choice, struct buffer *text)
 {
 	const struct rival *shown = &choice->rivals[0];
-	const char *last = "";
+	const char *last = "", *end = " its other value)";
 	bool ok = decode_put_name(choice->id, text);
 
 	if (shown->reason == CHOICE_SHOWN)
@@ -19,11 +19,13 @@ static bool put_choice(struct reply *reply, const struct choice *choice, struct 
 	for (size_t i = shown->reason == CHOICE_SHOWN; ok && i < choice->count; i++) {
 		const char *name = reply_actor(reply, &choice->rivals[i].sibling->dot.actor);
 
-		if (strcmp(name, last) != 0)
-			ok = buffer_append_format(text, " %s's", name);
+		if (!strcmp(name, last))
+			continue;
+		ok = buffer_append_format(text, " %s's", name);
 		last = name;
+		end = ")";
 	}
-	return ok && buffer_append(text, BYTES_LITERAL(")"));
+	return ok && buffer_append(text, bytes_of_string(end));
 }
 
 static bool put_objects(struct reply *reply, const struct choices *choices, struct buffer *text)
