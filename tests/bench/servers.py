@@ -34,7 +34,9 @@ class Server:
         self.value = value
         self.port = free_port()
         self.peer_port = free_port()
+        self.dialed_port = self.peer_port  # by etcd's other members
         self.cluster = f"default=http://127.0.0.1:{self.peer_port}"  # etcd's, as NAME=URL,...
+        self.flags = []  # more of them, for kedge
         self.process = None
         self.start_ms = None
         self.starts = 0
@@ -52,16 +54,16 @@ class Server:
         common = ["--data-dir", self.data_folder(), "--listen-client-urls", self.url(),
                   "--advertise-client-urls", self.url(), "--quota-backend-bytes", str(QUOTA_BYTES)]
         if self.kind in ("kedge", "baseline"):
-            return [program, "serve", *common]
+            return [program, "serve", *common, *self.flags]
         if self.kind == "light":
             return [program, "serve", *common, "--light-writes"]
         if self.kind == "synced":
             self.invite_site(program)
             return [program, "serve", *common, "--sync-listen", f"127.0.0.1:{self.peer_port}"]
         if self.kind == "etcd":
-            peer = f"http://127.0.0.1:{self.peer_port}"
+            peer = f"http://127.0.0.1:{self.dialed_port}"
             name = re.search(rf"(\w+)={peer}", self.cluster)[1]
-            return [program, *common, "--name", name, "--listen-peer-urls", peer,
+            return [program, *common, "--name", name, "--listen-peer-urls", f"http://127.0.0.1:{self.peer_port}",
                     "--initial-advertise-peer-urls", peer, "--initial-cluster", self.cluster]
         if self.kind == "kine":
             os.makedirs(self.data_folder(), exist_ok=True)
@@ -223,11 +225,14 @@ class Pair(Several):
 
 
 class Members(Several):
-    """Three members of etcd."""
+    """A member of etcd on each disk. With `relay_ports`, the members reach each other through those."""
 
-    def __init__(self, programs, disks, **size):
-        super().__init__("members", [Server("etcd", programs, f"{disks[n]}/member-{n}", **size) for n in range(3)])
-        cluster = ",".join(f"m{n}=http://127.0.0.1:{s.peer_port}" for n, s in enumerate(self.servers))
+    def __init__(self, programs, disks, relay_ports=(), **size):
+        super().__init__("members", [Server("etcd", programs, f"{disk}/member-{n}", **size)
+                                     for n, disk in enumerate(disks)])
+        for server, port in zip(self.servers, relay_ports):
+            server.dialed_port = port
+        cluster = ",".join(f"m{n}=http://127.0.0.1:{s.dialed_port}" for n, s in enumerate(self.servers))
         for server in self.servers:
             server.cluster = cluster
 

@@ -4,8 +4,9 @@ gnuplot-nox, brings cairo, pango, gd and Lua along."""
 from html import escape
 from math import ceil, floor, log10
 
-COLOURS = {"kedge": "#1b6ca8", "etcd": "#e07b39", "kine": "#7a8b99", "echo": "#c9d1d8"}
-NAMES = {"echo": "no store"}
+COLOURS = {"kedge": "#1b6ca8", "etcd": "#e07b39", "kine": "#7a8b99", "echo": "#c9d1d8",
+           "leader": "#e07b39", "follower": "#9c4a12", "lag": "#8fc1e3"}
+NAMES = {"echo": "no store", "leader": "etcd leader", "follower": "etcd follower", "lag": "kedge's lag"}
 STYLE = "font-family:sans-serif;font-size:12px;fill:#222"
 
 
@@ -99,12 +100,14 @@ def round_marks(high):
 def lines(path, title, x_title, y_title, series, logarithmic=(True, True)):
     """series: {kind: [(x, y)]}; decades are marked on logarithmic axes."""
     left, top, width, height = 70, 54, 440, 260
-    points = [p for s in series.values() for p in s if p[0] > 0 and p[1] > 0]
-    if not points:
+    series = {kind: [p for p in found if all(value > 0 or not is_log for value, is_log in zip(p, logarithmic))]
+              for kind, found in series.items()}
+    points = [p for found in series.values() for p in found]
+    if not any(x and y for x, y in points):
         return
     picture = Picture(left + width + 20, top + height + 50)
     picture.text(10, 20, title, bold=True)
-    picture.legend(left + width - 200, top - 14, list(series))
+    picture.legend(left + width - sum(30 + 7 * len(NAMES.get(kind, kind)) for kind in series), top - 14, list(series))
     ranges = []
     for axis, is_log in enumerate(logarithmic):
         values = [p[axis] for p in points]
@@ -129,6 +132,5 @@ def lines(path, title, x_title, y_title, series, logarithmic=(True, True)):
     picture.text(left + width / 2, top + height + 38, x_title, "middle")
     picture.text(left - 60, top - 14, y_title)
     for kind, found in series.items():
-        picture.curve([(place(x, 0), place(y, 1)) for x, y in found if x > 0 and y > 0],
-                      COLOURS[kind])
+        picture.curve([(place(x, 0), place(y, 1)) for x, y in found], COLOURS[kind])
     picture.save(path)
