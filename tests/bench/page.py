@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the results of a run into the marked tables of the manual and of README.md in this directory."""
+"""Writes the results of a run into the marked tables of the manual and of the two README files."""
 import re
+import sys
 from pathlib import Path
 
 import card
 import extra
 import rows as plan
 import svg
+from edge_report import Edge
 from report import Results, markdown, number
 
 SERVERS = ("kedge", "etcd", "kine")
@@ -110,12 +112,17 @@ def draw(path: Path, title: str, table: list[str]) -> None:
     svg.bars(path, title, bars, SERVERS)
 
 
+def find_table(path: Path, text: str, name: str) -> re.Match[str]:
+    place = re.search(f"<!-- {name} -->\n(.*)<!-- end of {name} -->", text, re.DOTALL)
+    if not place:
+        raise ValueError(f"{path} has no place for the table {name}")
+    return place
+
+
 def update(path: Path, tables: dict[str, str], images: Path) -> None:
     text = path.read_text(encoding="utf-8")
     for name, table in tables.items():
-        place = re.search(f"<!-- {name} -->\n(.*)<!-- end of {name} -->", text, re.DOTALL)
-        if not place:
-            raise ValueError(f"{path} has no place for the table {name}")
+        place = find_table(path, text, name)
         lines = merge(place[1].splitlines(), table.splitlines(), 2 if name in ("pair", "card") else 1)
         text = text[:place.start(1)] + "\n".join(lines) + "\n" + text[place.end(1):]
         if name in CHARTS:
@@ -132,3 +139,23 @@ def publish(root: str, results: Results) -> None:
            {"loads": page.rates([(row.name, row.title, row.metric) for row in plan.ROWS]),
             "process": page.process(is_memory=False), "growth": page.growth(), "steady": page.steady(),
             "card": card.table(results, markdown, number), "pair": page.pair(), "sites": page.sites()}, images)
+
+
+def replace(path: Path, tables: dict[str, str]) -> None:
+    text = path.read_text(encoding="utf-8")
+    for name, table in tables.items():
+        place = find_table(path, text, name)
+        text = text[:place.start(1)] + table + text[place.end(1):]
+    path.write_text(text, encoding="utf-8")
+
+
+def publish_edge(root: str, edge: Edge) -> None:
+    """The rows are compared with each other, so they are replaced together."""
+    if objection := edge.objection():
+        sys.exit(f"cannot publish the edge benchmark: {objection}")
+    edge.draw(Path(root, "docs/img/edge.svg"))
+    chart = "![Line chart of the time of a put, and of kedge's lag, by the delay of the links](../img/edge.svg)\n"
+    replace(Path(root, "docs/reference/performance.md"),
+            {"edge-chart": chart, "edge-pods": edge.pods(), "edge-partition": edge.partitions(),
+             "edge-latency": edge.latencies()})
+    replace(Path(root, "README.md"), {"edge": edge.headline()})

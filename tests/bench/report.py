@@ -197,12 +197,12 @@ def client_share(results):
     return "- the client itself was nearly busy in: " + ("; ".join(said) if said else "no row")
 
 
-def write(out, results_file):
+def write(out, results, edge_text):
     """Writes build/bench/table.md and prints it; returns Table.counts()."""
-    results = Results(results_file)
     table = Table(results).build()
-    text = "\n".join([table.text(), pairs(results), card.table(results, markdown, number), notes(results),
-                      client_share(results), steady_rounds(results)])
+    parts = [table.text() if table.lines else "", pairs(results), card.table(results, markdown, number), edge_text,
+             notes(results), client_share(results), steady_rounds(results)]
+    text = "\n".join(part for part in parts if part)
     with open(os.path.join(out, "table.md"), "w", encoding="ascii") as file:
         file.write(text)
     print(text)

@@ -144,3 +144,9 @@ PAIR = [("pair_1x1", "put, 1 client"), ("pair_10x100", "put, 10 connections x 10
 KUBE = [("kube_8", "object writes through kube-apiserver, 8 workers"),
         ("kube_64", "object writes through kube-apiserver, 64 workers"),
         ("kube_lists", "lists of 100 objects through kube-apiserver, during writes")]
+
+# The row `edge` (edge.py). Partitions and Pods are measured with the main size.
+EDGE_SIZES, EDGE_MAIN_SIZE = [1, 3, 5, 9], 3
+EDGE_DELAYS_MS = [0, 10, 50]  # one way
+EDGE_CUTS_S = [5, 30]  # Only the longer partition makes kedge reconnect.
+EDGE_PODS = 15

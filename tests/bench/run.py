@@ -25,6 +25,8 @@ import sys
 import time
 
 import card
+import edge
+import edge_report
 import extra
 import kube
 import page
@@ -253,6 +255,7 @@ class Bench:
             kube.run_round(self, round_number)
             card.run_round(self, round_number)
         extra.run_once(self)
+        edge.run_once(self)
 
 
 def main():
@@ -267,10 +270,15 @@ def main():
         begun = time.monotonic()
         bench.run()
         bench.say(f"measured for {time.monotonic() - begun:.0f} s")
-    passed, failed, skipped = report.write(OUT, bench.results_file)
-    plots.draw(report.Results(bench.results_file), os.path.join(OUT, "img"))
+    results = report.Results(bench.results_file)
+    edge_results = edge_report.Edge(results)
+    passed, failed, skipped = map(sum, zip(report.write(OUT, results, edge_results.text()), edge_results.counts()))
+    plots.draw(results, os.path.join(OUT, "img"))
+    edge_results.draw(os.path.join(OUT, "img/edge.svg"))
     if arguments.docs:
-        page.publish(ROOT, report.Results(bench.results_file))
+        page.publish(ROOT, results)
+        if edge_results.lines:
+            page.publish_edge(ROOT, edge_results)
     print(f"{passed} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""))
     sys.exit(1 if failed else 0)
 

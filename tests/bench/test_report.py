@@ -4,6 +4,7 @@
 import unittest
 from pathlib import Path
 
+import edge_report
 import page
 import report
 import rows as plan
@@ -58,6 +59,44 @@ class Verdicts(unittest.TestCase):
         for name, title, metric, unit, *_ in plan.FIGURES:
             if name.startswith(("sync", "sites", "start")):
                 self.assertFalse(fails(name, metric, [float(published[f"{title}, {unit}"][0]) * 1.1]), title)
+
+
+def edge(row: str = "", server: str = "", **changes: object) -> edge_report.Edge:
+    """Returns a complete and correct run, in which one line has these changes."""
+    kedge = {"isolated_percent": 100, "connected_percent": 100, "is_equal": True, "creates": 2, "conflicts": 1}
+    lines = {("edge_cut:5", "twin"): kedge, ("edge_cut:5", "leader"): {**kedge, "isolated_percent": 0, "creates": 1},
+             ("edge:3:50", "leader"): {"put_ms": 104}, ("edge:3:50", "follower"): {"put_ms": 205},
+             **{(f"edge:3:{delay}", "twin"): {"put_ms": 1, "lag_ms": delay + 1} for delay in (0, 50)},
+             **{(f"edge_pod:{size}:cut", place): {"pods": 0} for size, place in edge_report.WITH_PODS}}
+    lines[row, server] = {**lines.get((row, server), {}), **changes}
+    results = report.Results("")
+    results.lines = [{"row": name, "server": place, "gated": True, "quick": False, "slow_disk": False, **figures}
+                     for (name, place), figures in lines.items()]
+    return edge_report.Edge(results)
+
+
+class EdgeVerdicts(unittest.TestCase):
+    def test_a_correct_run_passes_and_may_be_published(self) -> None:
+        self.assertEqual(edge().counts(), (10, 0, 0))
+        self.assertFalse(edge().objection())
+
+    def test_what_the_protocols_rule_out_fails_even_on_a_busy_machine(self) -> None:
+        for row, server, metric, value in (
+                ("edge:3:50", "leader", "put_ms", 99), ("edge:3:50", "follower", "put_ms", 199),
+                ("edge_cut:5", "twin", "isolated_percent", 99), ("edge_cut:5", "leader", "isolated_percent", 1),
+                ("edge_cut:5", "twin", "is_equal", False), ("edge_cut:5", "leader", "is_equal", False),
+                ("edge_cut:5", "twin", "conflicts", 0), ("edge_cut:5", "twin", "conflicts", 2),
+                ("edge_cut:5", "twin", "creates", 1), ("edge_cut:5", "leader", "creates", 2),
+                ("edge:3", "leader", "problem", "a write crossed the partition")):
+            self.assertEqual(edge(row, server, gated=False, **{metric: value}).counts()[1], 1, (server, metric))
+            self.assertTrue(edge(row, server, **{metric: value}).objection(), (server, metric))
+
+    def test_a_missed_target_neither_passes_nor_fails(self) -> None:
+        self.assertEqual(edge("edge:3:50", "twin", lag_ms=61, put_ms=2.1).counts(), (8, 0, 0))
+
+    def test_only_a_full_run_on_a_quiet_machine_may_be_published(self) -> None:
+        for conditions in ({"gated": False}, {"quick": True}, {"slow_disk": True}):
+            self.assertTrue(edge("edge:3:0", "twin", **conditions).objection(), conditions)
 
 
 if __name__ == "__main__":
