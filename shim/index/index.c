@@ -106,14 +106,25 @@ static enum err index_nomem(const struct index *index)
 		     index_bytes(index));
 }
 
+static void note_live(struct index *index, const struct tree_path *path, int change, int64_t row)
+{
+	index->live_key_count += change;
+	tree_note_live(path, change, row);
+}
+
 enum err index_key_add(struct index *index, struct index_key *key, const struct version *version)
 {
 	int was_live = key_is_live(key);
+	struct tree_path path;
 
 	assert(key->newest.row < version->row);
 	if (!key_append(index, key, version))
 		return index_nomem(index);
-	index->live_key_count += key_is_live(key) - was_live;
+	/* An update changes no count, so it needs no search for the leaf. */
+	if (key_is_live(key) != was_live) {
+		tree_seek(&index->tree, index_key_bytes(key), &path);
+		note_live(index, &path, was_live ? -1 : 1, version->row);
+	}
 	return ERR_OK;
 }
 
@@ -131,7 +142,7 @@ enum err index_add(struct index *index, struct bytes bytes, const struct version
 		key_free(index, key);
 		return index_nomem(index);
 	}
-	index->live_key_count += key_is_live(key);
+	note_live(index, &path, key_is_live(key), version->row);
 	return ERR_OK;
 }
 
@@ -143,11 +154,11 @@ void index_undo(struct index *index, struct bytes bytes, int64_t row_from)
 
 	if (!key)
 		return;
-	index->live_key_count -= key_is_live(key);
+	note_live(index, &path, -key_is_live(key), 0);
 	kept = key_upto(key, row_from);
 	if (kept) {
 		key_cut(index, key, kept);
-		index->live_key_count += key_is_live(key);
+		note_live(index, &path, key_is_live(key), 0);
 		return;
 	}
 	index->older_bytes -= older_bytes(key->older);
@@ -250,11 +261,10 @@ size_t index_sweep(struct index *index, struct index_sweep *sweep, int64_t revis
 			return removed;
 		}
 		scan_prefetch(place, place.leaf->node.count);
-		index->live_key_count -= key_is_live(key);
+		/* No count changes, because a tombstone goes only after the versions before it. */
 		removed +=
 			key_sweep(index, key, revision, rows + removed, rows_max - removed, &gone);
 		if (!gone) {
-			index->live_key_count += key_is_live(key);
 			place.slot += removed < rows_max;
 		} else {
 			struct tree_path path;

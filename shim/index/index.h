@@ -105,6 +105,8 @@ struct index_rows {
 bool index_rows(const struct index *index, const struct index_rows *op, int64_t *rows,
 		size_t *ret_count);
 
+/* The keys that index_scan() visits, at a revision that no sweep has passed.  It takes one step for
+ * about a hundred keys, unless one of those was created or deleted after the revision. */
 int64_t index_count(const struct index *index, struct bytes key, struct bytes end,
 		    int64_t revision);
 

@@ -172,6 +172,20 @@ bool index_rows(const struct index *index, const struct index_rows *op, int64_t 
 	return true;
 }
 
+static int count_in_leaf(struct tree_place place, unsigned stop, int64_t limit)
+{
+	struct version room;
+	int count = 0;
+
+	if (!place.slot && stop == place.leaf->node.count && place.leaf->changed_row <= limit)
+		return place.leaf->live_keys;
+	for (; place.slot < stop; place.slot++) {
+		scan_prefetch(place, stop);
+		count += key_live_at(place.leaf->keys[place.slot], limit, &room) != NULL;
+	}
+	return count;
+}
+
 int64_t index_count(const struct index *index, struct bytes key, struct bytes end, int64_t revision)
 {
 	int64_t limit = row_limit(revision);
@@ -190,10 +204,7 @@ int64_t index_count(const struct index *index, struct bytes key, struct bytes en
 	for (;;) {
 		unsigned stop = place.leaf == to.leaf ? to.slot : place.leaf->node.count;
 
-		for (; place.slot < stop; place.slot++) {
-			scan_prefetch(place, stop);
-			count += key_live_at(place.leaf->keys[place.slot], limit, &room) != NULL;
-		}
+		count += count_in_leaf(place, stop, limit);
 		if (place.leaf == to.leaf)
 			return count;
 		assert(place.leaf->next); /* the end is ahead */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/index/index_tree.h"
 
+#include "shim/index/index_internal.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
@@ -227,6 +229,30 @@ struct tree_place tree_end(const struct tree *tree)
 	return (struct tree_place){node_leaf(node), node->count};
 }
 
+/* --- counts of live keys ---------------------------------------------------------------------- */
+
+static void leaf_note_live(struct tree_leaf *leaf, int change, int64_t row)
+{
+	leaf->live_keys += change;
+	if (row > leaf->changed_row)
+		leaf->changed_row = row;
+}
+
+void tree_note_live(const struct tree_path *path, int change, int64_t row)
+{
+	leaf_note_live(node_leaf(path->steps[0].node), change, row);
+}
+
+static void leaf_move_live(struct tree_leaf *source, unsigned from, struct tree_leaf *target)
+{
+	int live = 0;
+
+	for (unsigned slot = from; slot < source->node.count; slot++)
+		live += key_is_live(source->keys[slot]);
+	source->live_keys -= live;
+	leaf_note_live(target, live, source->changed_row);
+}
+
 /* --- insertion -------------------------------------------------------------------------------- */
 
 static void node_open(struct tree_node *node, unsigned slot)
@@ -267,6 +293,8 @@ static void node_move(struct tree_node *source, unsigned from, struct tree_node 
 	if (source->level)
 		memcpy(&node_inner(target)->children[target->count],
 		       &node_inner(source)->children[from], moved * sizeof(struct tree_node *));
+	else
+		leaf_move_live(node_leaf(source), from, node_leaf(target));
 	target->count = (uint16_t)(target->count + moved);
 	source->count = (uint16_t)from;
 }

@@ -29,6 +29,10 @@ struct tree_node {
 
 struct tree_leaf {
 	struct tree_node node;
+	/* From changed_row on, no key of the leaf became live or ceased to be, so the leaf has
+	 * live_keys at all those rows.  See tree_note_live(). */
+	int32_t live_keys;
+	int64_t changed_row;
 	struct tree_leaf *next;
 	struct tree_leaf *previous;
 	struct index_key *keys[TREE_FANOUT];
@@ -78,6 +82,9 @@ void tree_remove(struct tree *tree, struct tree_path *path);
 struct tree_place tree_lower(const struct tree *tree, struct bytes key);
 /* Behind the last key of all. */
 struct tree_place tree_end(const struct tree *tree);
+
+/* The path's leaf has `change` more live keys, as of the row. */
+void tree_note_live(const struct tree_path *path, int change, int64_t row);
 
 static inline struct bytes index_key_bytes(const struct index_key *key)
 {

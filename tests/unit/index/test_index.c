@@ -591,6 +591,48 @@ static void reversed_and_empty_ranges_hold_nothing(void **state)
 	index_free(index);
 }
 
+static void add_numbered(struct index *index, unsigned number, int64_t revision, bool tombstone)
+{
+	struct version version = {.row = revision << 23, .tombstone = tombstone};
+	char key[16];
+
+	snprintf(key, sizeof(key), "k%05u", number);
+	assert_int_equal(index_add(index, bytes_of_string(key), &version), ERR_OK);
+}
+
+static int64_t count_all(const struct index *index, int64_t revision)
+{
+	return index_count(index, BYTES_LITERAL("\0"), BYTES_LITERAL("\0"), revision);
+}
+
+/* The last keys split every leaf, and each half must remember the deletions before. */
+static void counts_are_exact_at_every_revision(void **state)
+{
+	enum { KEYS = 4 * TREE_FANOUT };
+	int64_t expected[4 * KEYS] = {0}, head = 0;
+	struct index *index;
+
+	(void)state;
+	assert_int_equal(index_new(&index), ERR_OK);
+	for (unsigned i = 0; i < KEYS; i++, head++) {
+		add_numbered(index, 2 * i, head + 1, false);
+		expected[head + 1] = expected[head] + 1;
+	}
+	for (unsigned i = 0; i < KEYS; i++, head++) {
+		add_numbered(index, 2 * i, head + 1, i % 3 == 0);
+		expected[head + 1] = expected[head] - (i % 3 == 0);
+	}
+	for (int64_t revision = 0; revision <= head; revision++)
+		assert_int_equal(count_all(index, revision), expected[revision]);
+	for (unsigned i = 0; i < KEYS; i += TREE_FANOUT, head++) {
+		add_numbered(index, 2 * i + 1, head + 1, false);
+		expected[head + 1] = expected[head] + 1;
+	}
+	for (int64_t revision = 0; revision <= head; revision++)
+		assert_int_equal(count_all(index, revision), expected[revision]);
+	index_free(index);
+}
+
 /* etcd #18089: a watch may start exactly at the compaction and must still see the deletion. */
 static void a_tombstone_at_the_compaction_stays(void **state)
 {
@@ -748,6 +790,7 @@ int main(void)
 						model_teardown),
 		cmocka_unit_test(an_empty_index_answers),
 		cmocka_unit_test(reversed_and_empty_ranges_hold_nothing),
+		cmocka_unit_test(counts_are_exact_at_every_revision),
 		cmocka_unit_test(a_tombstone_at_the_compaction_stays),
 		cmocka_unit_test(versions_of_a_key_take_little),
 		cmocka_unit_test(odd_versions_are_exact),
