@@ -40,6 +40,8 @@
 #define WINDOW_KEYS_MAX 128	       /* some 2 ms of the receiver's writer */
 #define WINDOW_BYTES_DEFAULT (256 * KIB)
 #define WINDOWS_AHEAD_MAX 4	     /* sent and not acknowledged */
+#define SMALL_WINDOWS_AHEAD_MAX 16   /* the same on a distant link without a queue (push.c) */
+#define SMALL_WINDOW_BYTES_MAX (4 * KIB) /* The 12 further ones take 6 s at 64 kbit/s. */
 #define PAGE_KEYS_MAX 128	     /* of a comparison: fetched and merged at a time */
 #define SESSION_LATE_KEYS_MAX 65536  /* merged from others meanwhile; more start it anew */
 #define CLOCK_STEPS_MAX 4096	     /* merges whose revisions a window may end at */

@@ -208,6 +208,11 @@ enum err engine_connected(struct engine *engine, struct engine_peer **ret_peer)
 	return ERR_OK;
 }
 
+void engine_set_metered(struct engine_peer *peer, bool is_metered)
+{
+	peer->is_metered = is_metered;
+}
+
 void engine_disconnected(struct engine *engine, struct engine_peer *peer)
 {
 	peer_end(peer);

@@ -147,6 +147,7 @@ void engine_close(struct engine *engine);
 
 /* A link is up or down; the peer lives from one to the other. */
 enum err engine_connected(struct engine *engine, struct engine_peer **ret_peer);
+void engine_set_metered(struct engine_peer *peer, bool is_metered); /* traffic before latency */
 void engine_disconnected(struct engine *engine, struct engine_peer *peer);
 void engine_receive(struct engine *engine, struct engine_peer *peer, struct bytes message);
 void engine_head_moved(struct engine *engine); /* the store published */

@@ -144,6 +144,7 @@ struct engine_peer {
 	bool is_known; /* its introduction came */
 	bool is_ready; /* its answer to ours too */
 	bool is_hub;
+	bool is_metered;
 	char namespaces[COVER_BYTES_MAX + 1]; /* that it takes */
 	bool owes_introduction;
 	bool owes_answer;     /* to its hello */

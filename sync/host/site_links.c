@@ -52,6 +52,7 @@ enum err sync_site_up(struct sync_site *site, struct link *link)
 		free(conn);
 		return e;
 	}
+	engine_set_metered(conn->peer, link_is_metered(link));
 	list_append(&site->conns, &conn->node);
 	sync_site_stir(site);
 	return ERR_OK;

@@ -34,6 +34,10 @@ struct transfer_out {
 	uint64_t
 		timed_mark; /* where that batch ends: a revision, or an offset in the message ... */
 	uint64_t timed_digest; /* ... that has this digest; 0: the batch is a whole message */
+	bool is_timed_alone;   /* That batch followed no unacknowledged window. */
+	/* The time of a batch without a queue.  Unlike that of the pace, it can grow again. */
+	int64_t round_trip_ms;
+	bool is_clear; /* The latest batch took at most a quarter longer. */
 };
 
 struct transfer_in {

@@ -49,6 +49,7 @@ static void time_batch(struct engine_peer *peer, unsigned lane, size_t bytes, ui
 	if (out->timed.size)
 		return;
 	out->timed = (struct timed_batch){bytes, engine_now(peer->engine)};
+	out->is_timed_alone = lane != LANE_PAGES && peer->pushes[lane].ahead == 1;
 	out->timed_digest = digest;
 	out->timed_mark = mark;
 }
@@ -56,9 +57,13 @@ static void time_batch(struct engine_peer *peer, unsigned lane, size_t bytes, ui
 static void note_answer(struct engine_peer *peer, unsigned lane, uint64_t digest, uint64_t mark)
 {
 	struct transfer_out *out = &peer->transfers.out[lane];
+	int64_t took_ms = engine_now(peer->engine) - out->timed.sent_ms;
 
 	if (!out->timed.size || out->timed_digest != digest || mark < out->timed_mark)
 		return;
+	if (out->is_timed_alone || took_ms < out->round_trip_ms)
+		out->round_trip_ms = took_ms;
+	out->is_clear = took_ms <= out->round_trip_ms + out->round_trip_ms / 4;
 	peer->connection.answered_bytes += out->timed.size;
 	pace_answered(&peer->transfers.pace, &out->timed, engine_now(peer->engine));
 }

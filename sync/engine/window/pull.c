@@ -345,7 +345,7 @@ void pull_window(struct engine_peer *peer, struct inbound *inbound)
 	}
 	if (!peer->is_ready || !pull->on || (pull->wanted && !pull->is_periodic))
 		return; /* a comparison brings it */
-	if (peer->engine->reveal && pull->pending > WINDOWS_AHEAD_MAX)
+	if (peer->engine->reveal && pull->pending > SMALL_WINDOWS_AHEAD_MAX)
 		return; /* Windows that the peer repeats would pile up. */
 	if (window->overtakes) {
 		add_overtaking(peer, inbound);

@@ -74,6 +74,8 @@ static enum err send_message(struct engine_peer *peer, struct message *message)
 	struct buffer encoded = BUFFER_INIT(MESSAGE_BYTES_MAX);
 	enum err e = message_encode(message, &encoded);
 
+	if (encoded.size > SMALL_WINDOW_BYTES_MAX)
+		peer->pushes[window->group].large_to = window->to;
 	if (!e)
 		transfer_send(peer, window->group, &encoded, (uint64_t)window->to);
 	else if (e != ERR_REQUEST_TOO_LARGE)
@@ -252,6 +254,21 @@ static void pass_over(const struct engine_peer *peer, struct push *push)
 		push->scanned = to;
 }
 
+/* On a distant link, a steady writer uses up the usual windows before the first is acknowledged,
+ * and later writes would wait.  Further windows are spread over the round trip.  They cost traffic
+ * and commits, so they are not sent on a metered link, beside a large window, or into a queue. */
+static bool may_send(const struct engine_peer *peer, enum group group)
+{
+	const struct transfer_out *out = &peer->transfers.out[group];
+	const struct push *push = &peer->pushes[group];
+	int64_t pause_ms = out->round_trip_ms / SMALL_WINDOWS_AHEAD_MAX;
+
+	if (push->ahead < WINDOWS_AHEAD_MAX)
+		return true;
+	return push->ahead < SMALL_WINDOWS_AHEAD_MAX && !peer->is_metered && out->is_clear &&
+	       push->large_to <= push->acked && engine_now(peer->engine) - push->told_ms > pause_ms;
+}
+
 void push_pump(struct engine_peer *peer, enum group group)
 {
 	struct push *push = &peer->pushes[group];
@@ -264,7 +281,7 @@ void push_pump(struct engine_peer *peer, enum group group)
 			  engine_waited_ms(peer, push->moved_ms) > PUSH_PATIENCE_MS)))
 		push_start(peer, group, push->acked);
 	pass_over(peer, push);
-	while (push->on && !engine_is_over(peer->engine) && push->ahead < WINDOWS_AHEAD_MAX &&
+	while (push->on && !engine_is_over(peer->engine) && may_send(peer, group) &&
 	       push->scanned < cut_head(peer->engine) && !is_waiting(peer, push) &&
 	       !transfer_is_sending(peer, group))
 		push_one(peer, group);

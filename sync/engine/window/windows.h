@@ -40,6 +40,7 @@ struct push { /* what the peer takes from ours */
 	int64_t scanned; /* up to here the log has nothing beyond `sent` to tell */
 	int64_t acked;
 	unsigned ahead;		   /* windows sent and not acknowledged */
+	int64_t large_to;	   /* the end of the last window above SMALL_WINDOW_BYTES_MAX */
 	uint64_t version;	   /* of the clock, as last told */
 	int64_t own;		   /* clock_own(), as last told */
 	int64_t moved_ms;	   /* the last window or acknowledgement */
