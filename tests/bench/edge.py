@@ -26,6 +26,7 @@ from servers import ServerError
 PUTS_S, PUTS_MIN = 2, 20  # for each row of latencies
 PUT_PAUSE_S = 0.02  # so that the replication of one put does not compete with the next for the machine's cores
 GETS = 9
+SETTLE_S = 0.3  # so that no message of the previous row is still on its way
 CUT_DELAY_MS = 10
 CUT_PUT_PAUSE_S = 0.05
 FOREIGN_SHARE_MAX = 0.15  # of a core; the kernel's own threads count too
@@ -125,6 +126,7 @@ async def latencies(system):
         for delay in EDGE_DELAYS_MS:
             system.set_delay(0)
             await system.take_place(place)
+            await asyncio.sleep(SETTLE_S)
             system.set_delay(delay)
             figures = await latency(system, f"{place}-{delay}")
             yield f"edge:{system.size}:{delay}", place, figures

@@ -97,8 +97,8 @@ class Edge:
                   *(self.cell(f"edge:{size}:{delay}", place, *metrics) for metrics in columns)]
                  for delay in EDGE_DELAYS_MS for size in EDGE_SIZES for place in PLACES
                  if self.has(f"edge:{size}:{delay}", place)]
-        trips = ", ".join(f"{self.cell(f'edge_relay:{delay}', 'relay', 'round_trip_ms')} ms for a delay of {delay} ms"
-                          for delay in EDGE_DELAYS_MS)
+        trips = ", ".join(self.cell(f"edge_relay:{delay}", "relay", "round_trip_ms", unit=" ms")
+                          + f" for a delay of {delay} ms" for delay in EDGE_DELAYS_MS)
         header = ["Delay", "Nodes", "System", "Put, ms (median; p95)", "Get, ms", "Lag, ms (median; p95)"]
         return markdown(header, lines) + f"\nThe relay's measured round trip was\n{trips}.\n" if lines else ""
 
