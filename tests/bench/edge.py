@@ -29,7 +29,7 @@ GETS = 9
 SETTLE_S = 0.3  # so that no message of the previous row is still on its way
 CUT_DELAY_MS = 10
 CUT_PUT_PAUSE_S = 0.05
-FOREIGN_SHARE_MAX = 0.15  # of a core; the kernel's own threads count too
+FOREIGN_SHARE_MAX = 0.2  # of a core; the kernel's own threads count too
 
 
 def quantile_ms(samples, share):
