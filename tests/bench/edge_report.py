@@ -143,7 +143,8 @@ class Edge:
                     self.both_create(CUT, place), "Its own site" if place == "twin" else "All sites"]
 
         titles = ["Put", "Pod bound", "Pod bound while the site is cut off",
-                  "Puts served in a partition (isolated; connected side)", "Lag until the other replicas have a put",
+                  "Puts served in a partition (isolated; connected side)",
+                  "Lag from the answer until the hub, or the last member, has a put",
                   "Both sides of a partition create one key", "A read is linearizable with the writes of"]
         systems = [(EDGE_MAIN_SIZE, place) for place in ("twin", "leader", "follower")] + [(1, "leader")]
         return markdown([f"{EDGE_MAIN_SIZE} sites, links of {FAR_MS} ms", "kedge", *(name(*s) for s in systems[1:])],
