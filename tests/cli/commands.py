@@ -192,7 +192,7 @@ def check_examples(commands, recorder):
            or command["name"].startswith("k3s ")  # systemd runs these, and they print only log lines.
            or command["name"] in ("serve", "witness", "completion", "twin", "fleet serve", "fleet init"))
         # `kedge twin` uses the flag only to find the socket for Pod access.
-        asks_server = "--control-socket" in names and command["name"] != "twin"
+        asks_server = "--control-socket" in names and command["name"] not in ("twin", "fleet serve")
         for line in command["examples"].splitlines() if asks_server else []:
             ok(f"the example `{line}` is accepted",
                line[0] == "#" or recorder.sent(line.removeprefix("kedge ")) or recorder.last.returncode == 0)

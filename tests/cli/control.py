@@ -71,7 +71,7 @@ def command_lines(program):
     lines = {}
     for command in json.loads(subprocess.check_output([program, "help", "--output", "json"]))["commands"]:
         name, flags = command["name"], command["flags"]
-        if command["group"] or name in ("serve", "twin") or not (
+        if command["group"] or name in ("serve", "twin", "fleet serve") or not (
                 name in NEEDS or any(flag["name"] == "--control-socket" for flag in flags)):
             continue
         words = name.split() + NEEDS.get(name, [KEY] if (command["argument"] or "[")[0] != "[" else [])
