@@ -190,8 +190,9 @@ def check_examples(commands, recorder):
         ok(f"{command['name']} has an example", command["group"] or command["examples"])
         ok(f"{command['name']} has --output", "--output" in names or command["group"]
            or command["name"].startswith("k3s ")  # systemd runs these, and they print only log lines.
+           or command["name"] == "fleet kubeconfig"  # It prints a file, which is always JSON.
            or command["name"] in ("serve", "witness", "completion", "twin", "fleet serve", "fleet init"))
-        # `kedge twin` uses the flag only to find the socket for Pod access.
+        # `kedge twin` and `kedge fleet serve` use the flag only to find the socket for Pod access.
         asks_server = "--control-socket" in names and command["name"] not in ("twin", "fleet serve")
         for line in command["examples"].splitlines() if asks_server else []:
             ok(f"the example `{line}` is accepted",

@@ -125,7 +125,7 @@ static bool launch(struct twin_process *process, struct buffer *text)
 	order.stdout_fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 	sigemptyset(&none);
 	pthread_sigmask(SIG_SETMASK, &none, NULL); /* The child inherits the mask. */
-	ok = child_start(&process->child, &order) || fail(process, "run kedge twin");
+	ok = child_start(&process->child, &order) || fail(process, "start a process");
 	close(ends[1]);
 	if (order.stdout_fd >= 0)
 		close(order.stdout_fd);
