@@ -207,6 +207,9 @@ void control_describe(const struct fleet_controller *controller, const struct si
 
 struct site_delivery control_delivery(const struct fleet_controller *controller,
 				      const struct site_slot *slot, const struct site_view *view);
+/* Sets the base, the target and the recovery's revision.  false: base or target is unknown. */
+bool control_find_revisions(struct fleet_controller *controller, const struct site_slot *slot,
+			    const struct receipt *receipt, struct site_delivery *delivery);
 /* Reads what the plan for the target needs.  false: the slot is blocked, or a read failed. */
 bool control_prepare(struct fleet_controller *controller, struct workspace *work,
 		     struct site_slot *slot, struct rollout_target target,

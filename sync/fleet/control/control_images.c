@@ -220,17 +220,10 @@ static bool find_step(struct holder_survey *survey, struct site_delivery *delive
 	if (hook_log_is_awaited(&placement->rollout.hooks, &slot->receipt))
 		return false;
 	survey->goal_name = delivery->revision = goal.revision;
-	survey->goal = delivery->target =
-		control_revision(survey->controller, placement, goal.revision);
-	delivery->base = control_revision(survey->controller, placement, slot->receipt.revision);
 	delivery->sequence = goal.sequence;
-	if (slot->receipt.recovering)
-		delivery->recovering = control_revision_since(survey->controller, placement,
-							      slot->receipt.recovering);
-	if (!delivery->base && slot->receipt.request == REQUEST_RESET)
-		delivery->base = &revision_empty;
-	if (!delivery->base || !delivery->target)
+	if (!control_find_revisions(survey->controller, slot, &slot->receipt, delivery))
 		return false;
+	survey->goal = delivery->target;
 	/* Only a delivery, which waits for the site's turn, begins the download for a switch. */
 	return !is_switch(slot, goal) || (!strcmp(goal.revision, slot->receipt.images.download) &&
 					  control_route_hooks(survey->controller, survey->work,

@@ -131,11 +131,9 @@ static const struct fleet_revision *find_destination(struct fleet_controller *co
 	return current ? current : delivery->target;
 }
 
-static bool prepare(struct fleet_controller *controller, struct workspace *work,
-		    struct site_slot *slot, struct site_delivery *delivery, char *message)
+bool control_find_revisions(struct fleet_controller *controller, const struct site_slot *slot,
+			    const struct receipt *receipt, struct site_delivery *delivery)
 {
-	const struct receipt *receipt = &delivery->receipt;
-
 	delivery->base = control_revision(controller, slot->placement, receipt->revision);
 	delivery->target = control_revision(controller, slot->placement, delivery->revision);
 	if (receipt->recovering)
@@ -143,7 +141,15 @@ static bool prepare(struct fleet_controller *controller, struct workspace *work,
 			control_revision_since(controller, slot->placement, receipt->recovering);
 	if (!delivery->base && receipt->request == REQUEST_RESET)
 		delivery->base = &revision_empty;
-	if (!delivery->base || !delivery->target) {
+	return delivery->base && delivery->target;
+}
+
+static bool prepare(struct fleet_controller *controller, struct workspace *work,
+		    struct site_slot *slot, struct site_delivery *delivery, char *message)
+{
+	const struct receipt *receipt = &delivery->receipt;
+
+	if (!control_find_revisions(controller, slot, receipt, delivery)) {
 		message_set(message,
 			    "The site has revision %s, which the hub does not know. If the hub was "
 			    "restored from a backup, run: kedge fleet recover. If the site was, "
