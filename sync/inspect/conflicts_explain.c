@@ -3,6 +3,7 @@
 #include "sync/inspect/internal.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 static void tell_loser(struct reply *reply, const struct key_report *report,
 		       const struct choices *choices, const struct choice *choice, size_t at)
@@ -100,31 +101,36 @@ static bool may_be_owned(const struct key_report *report, const struct choices *
 	return false;
 }
 
-/* Finds the writer of the effective version, and one whose version has lost. */
+/* Finds the write of the effective version, and one that has lost. */
 static void find_sides(const struct key_report *report, const struct choices *choices,
-		       struct actor ret_sides[2])
+		       struct dot ret_sides[2])
 {
-	ret_sides[0] = ret_sides[1] = choices->shown->dot.actor;
+	ret_sides[0] = ret_sides[1] = choices->shown->dot;
 	for (size_t i = 0; i < choices->count; i++) {
 		const struct choice *choice = &choices->list[i];
 
 		if (choice->quiet)
 			continue;
-		ret_sides[0] = choice->rivals[0].sibling->dot.actor;
-		ret_sides[1] = choice->rivals[choice->count - 1].sibling->dot.actor;
+		ret_sides[0] = choice->rivals[0].sibling->dot;
+		ret_sides[1] = choice->rivals[choice->count - 1].sibling->dot;
 		return;
 	}
 	for (size_t i = report->state.count; i > 0; i--)
 		if (!bytes_equal(report->state.births[i - 1].uid, choices->shown->uid))
-			ret_sides[1] = report->state.births[i - 1].dot.actor;
+			ret_sides[1] = report->state.births[i - 1].dot;
 }
 
-static void tell_command(struct reply *reply, const struct key_report *report, const char *purpose,
-			 const struct actor *actor)
+static void tell_command(struct reply *reply, const struct key_report *report,
+			 const struct choices *choices, const char *purpose, const struct dot *dot)
 {
-	out_format(&reply->out, NULL, "%s: kedge conflicts resolve %s --take %s%s", purpose,
+	const char *name = reply_actor(reply, &dot->actor);
+	char revision[24] = "";
+
+	if (conflicts_is_ambiguous(reply, report, choices, name))
+		snprintf(revision, sizeof(revision), "@%" PRId64, dot->revision);
+	out_format(&reply->out, NULL, "%s: kedge conflicts resolve %s --take %s%s%s", purpose,
 		   reply_word(reply, PLAIN_WORD, reply_key_text(reply, report->key)),
-		   reply_word(reply, PLAIN_WORD, bytes_of_string(reply_actor(reply, actor))),
+		   reply_word(reply, PLAIN_WORD, bytes_of_string(name)), revision,
 		   reply_site_flag(reply));
 }
 
@@ -154,22 +160,23 @@ static void tell_other_winners(struct reply *reply, const struct key_report *rep
 static void tell_changes(struct reply *reply, const struct key_report *report,
 			 const struct choices *choices)
 {
-	struct actor sides[2];
+	struct dot sides[2];
 	const char *loss;
 
 	find_sides(report, choices, sides);
-	loss = conflicts_loss_of_taking(reply, report, &sides[1]);
+	loss = conflicts_loss_of_taking(reply, report, &sides[1].actor);
 	out_begin_list(&reply->out, "changes");
 	if (!loss) {
-		tell_command(reply, report, "for this conflict only", &sides[1]);
+		tell_command(reply, report, choices, "for this conflict only", &sides[1]);
 		tell_other_winners(reply, report, choices);
 	} else {
 		out_format(&reply->out, NULL,
 			   "do not take the version from %s: it %s. Make the change that you need "
 			   "with kubectl",
-			   reply_actor(reply, &sides[1]), loss);
-		if (!conflicts_loss_of_taking(reply, report, &sides[0]))
-			tell_command(reply, report, "to keep the effective version", &sides[0]);
+			   reply_actor(reply, &sides[1].actor), loss);
+		if (!conflicts_loss_of_taking(reply, report, &sides[0].actor))
+			tell_command(reply, report, choices, "to keep the effective version",
+				     &sides[0]);
 	}
 	out_end(&reply->out);
 }

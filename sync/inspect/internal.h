@@ -131,6 +131,9 @@ void conflicts_resolve(struct reply *reply);
 /* Returns data_loss_find() of the value that `conflicts resolve --take` would write. */
 const char *conflicts_loss_of_taking(struct reply *reply, const struct key_report *report,
 				     const struct actor *actor);
+/* Whether several incarnations of the named site conflict, so that --take needs a revision. */
+bool conflicts_is_ambiguous(struct reply *reply, const struct key_report *report,
+			    const struct choices *choices, const char *name);
 void conflicts_restore(struct reply *reply);
 void pending_list(struct reply *reply);
 void pending_diff(struct reply *reply);

@@ -86,7 +86,8 @@ static void consider(struct candidates *candidates, const struct dot *dot)
 	bool same = strlen(name) == candidates->wanted_size &&
 		    !memcmp(name, candidates->wanted, candidates->wanted_size);
 
-	reply_add_name(candidates->reply, candidates->names, name);
+	if (candidates->names)
+		reply_add_name(candidates->reply, candidates->names, name);
 	if (!same || (candidates->revision && candidates->revision != dot->revision))
 		return;
 	if (candidates->count && !actor_compare(&candidates->found.actor, &dot->actor))
@@ -95,15 +96,24 @@ static void consider(struct candidates *candidates, const struct dot *dot)
 	candidates->count++;
 }
 
-static void consider_all(struct candidates *candidates, const struct resolving *resolving)
+static void consider_all(struct candidates *candidates, const struct key_report *report,
+			 const struct choices *choices)
 {
-	const struct choices *choices = &resolving->choices;
-
 	for (size_t i = 0; i < choices->count; i++)
 		for (size_t j = 0; j < choices->list[i].count; j++)
 			consider(candidates, &choices->list[i].rivals[j].sibling->dot);
-	for (size_t i = 0; choices->uids > 1 && i < resolving->report.state.count; i++)
-		consider(candidates, &resolving->report.state.births[i].dot);
+	for (size_t i = 0; choices->uids > 1 && i < report->state.count; i++)
+		consider(candidates, &report->state.births[i].dot);
+}
+
+bool conflicts_is_ambiguous(struct reply *reply, const struct key_report *report,
+			    const struct choices *choices, const char *name)
+{
+	struct candidates candidates = {
+		.reply = reply, .wanted = name, .wanted_size = strlen(name)};
+
+	consider_all(&candidates, report, choices);
+	return candidates.count > 1;
 }
 
 static void tell_candidates(const struct candidates *candidates)
@@ -162,7 +172,7 @@ static bool find_actor(struct resolving *resolving)
 		reply_error(reply, fault(ERR_NOMEM, "names of sites"));
 		return false;
 	}
-	consider_all(&candidates, resolving);
+	consider_all(&candidates, &resolving->report, &resolving->choices);
 	if (candidates.count != 1)
 		tell_candidates(&candidates);
 	json_decref(candidates.names);

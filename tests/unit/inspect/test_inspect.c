@@ -333,6 +333,53 @@ static void keep_text(void *context, const struct conflict_brief *brief)
 		 (const char *)brief->text.data);
 }
 
+/* A restored site conflicts with its own write from after the backup. */
+static void test_two_incarnations_of_a_site_are_told_apart(void **state)
+{
+	struct rig_site *berlin = &rig.sites[BERLIN];
+	char backup[300], text[1024] = "";
+	const char *command;
+
+	(void)state;
+	begin();
+	rig_put(berlin, APP, config_map("u", "red", "1"));
+	meet();
+	part();
+	snprintf(backup, sizeof(backup), "%s.backup", berlin->dir);
+	inspect_free(inspects[BERLIN]);
+	rig_stop(berlin);
+	rig_copy_folder(berlin->dir, backup);
+	rig_start(berlin);
+	begin_inspect(BERLIN);
+	rig_put(berlin, APP, config_map("u", "green", "1"));
+	meet();
+	part();
+	inspect_free(inspects[BERLIN]);
+	rig_stop(berlin);
+	rig_copy_folder(backup, berlin->dir);
+	rig_remove_folder(backup);
+	berlin->watermark_bytes = 0;
+	rig_start(berlin);
+	begin_inspect(BERLIN);
+	rig_put(berlin, APP, config_map("u", "blue", "1"));
+	meet();
+
+	assert_int_equal(inspect_brief(inspects[HUB], BYTES_LITERAL(APP), keep_text, text), ERR_OK);
+	assert_non_null(strstr(text, "(the effective value is berlin's, not its other value)"));
+	ask(HUB, "conflicts resolve configmaps/shop/app --take berlin");
+	says("is ambiguous");
+
+	assert_non_null(strstr(rig_get(&rig.sites[HUB], APP), "blue"));
+	ask(HUB, "conflicts explain configmaps/shop/app");
+	command = strstr(answer, "conflicts resolve ");
+	assert_non_null(command);
+	snprintf(text, sizeof(text), "%.*s", (int)strcspn(command, "\n"), command);
+	ask(HUB, text);
+	assert_int_equal(status, ANSWER_OK);
+	assert_non_null(strstr(rig_get(&rig.sites[HUB], APP), "green"));
+	end();
+}
+
 static void test_a_conflict_is_told_once_and_in_a_sentence(void **state)
 {
 	char text[1024] = "";
@@ -378,6 +425,7 @@ int main(void)
 		cmocka_unit_test(test_what_is_not_understood_is_refused),
 		cmocka_unit_test(test_values_cannot_steer_a_terminal),
 		cmocka_unit_test(test_secrets_are_hidden),
+		cmocka_unit_test(test_two_incarnations_of_a_site_are_told_apart),
 		cmocka_unit_test(test_a_conflict_is_told_once_and_in_a_sentence),
 	};
 
