@@ -390,6 +390,7 @@ ok "a site does not join twice" [ $? = 1 ]
 ok "without --replace" says '--replace' "$work/second"
 join --hub hub.example.com:2390 --hub=10.0.0.1:2390 --data-dir "$work/site"
 ok "a hub that has moved" [ $? = 0 ]
+ok "the answer names all its addresses" says 'hub.example.com:2390, 10.0.0.1:2390' "$work/out"
 ok "is found where it is now" [ "$(grep -a '^hub: ' "$work/site/sync/site.pem" | tr -d '\n')" = "hub: hub.example.com:2390hub: 10.0.0.1:2390" ]
 join --hub hub.example.com:2390 --output=json --data-dir "$work/site"
 ok "--output takes its value as the other flags do" says '^{"hub":"hub.example.com:2390"}' "$work/out"

@@ -52,7 +52,10 @@ static int move(const struct invocation *call)
 		return verb_cannot(problem, "change the hub address");
 	join_protect_in_pair(data_dir);
 	if (call->format == OUTPUT_TEXT) {
-		printf("The hub address is now %s. Restart the server:\n", first);
+		printf("The hub %s now %s", count > 1 ? "addresses are" : "address is", first);
+		for (size_t i = 1; i < count; i++)
+			printf(", %s", addresses[i]);
+		printf(". Restart the server:\n");
 		verb_print_restart(&call->location);
 		return EXIT_OK;
 	}
