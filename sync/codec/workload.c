@@ -378,6 +378,8 @@ enum err workload_merge(const struct object *object, const struct workload_specs
 	struct bytes rests[SIDES];
 
 	*ret_spec = bytes_of(NULL, 0);
+	if (!spec.inner)
+		return ERR_OK;
 	for (int side = 0; side < SIDES; side++) {
 		struct items rest;
 
