@@ -21,7 +21,7 @@ struct catchup {
 	int64_t head;
 	int64_t compacted;
 	struct terms terms;
-	struct store_reader *reader;
+	struct store_reader *reader; /* borrowed from the stream */
 	pthread_t thread;
 	bool has_thread;
 	bool is_copy;
@@ -429,11 +429,10 @@ void catchup_start(struct replication *stream, uint64_t session,
 {
 	struct catchup *catchup = calloc(1, sizeof(*catchup));
 
-	if (!catchup || store_reader_new(stream->store, &catchup->reader)) {
-		free(catchup);
+	if (!catchup)
 		return;
-	}
 	catchup->stream = stream;
+	catchup->reader = stream->catchup_reader;
 	catchup->session = session;
 	catchup->cluster_id = position->cluster_id;
 	catchup->head = position->head;
@@ -476,7 +475,6 @@ void catchup_stop(struct catchup *catchup)
 	if (catchup->has_thread)
 		pthread_join(catchup->thread, NULL);
 	replica_state_fini(&catchup->moment);
-	store_reader_free(catchup->reader);
 	buffer_fini(&catchup->part);
 	free(catchup);
 }

@@ -418,6 +418,8 @@ enum err replication_open(struct replication *stream, struct store *store,
 	enum err e = store_reader_new(store, &stream->reader);
 
 	if (!e)
+		e = store_reader_new(store, &stream->catchup_reader);
+	if (!e)
 		e = store_hold_open(store, &stream->hold);
 	if (!e)
 		e = replica_before_newest(stream->reader, &stream->common);
@@ -448,9 +450,10 @@ void replication_free(struct replication *stream)
 	}
 	store_hold_close(stream->hold);
 	store_reader_free(stream->reader);
+	store_reader_free(stream->catchup_reader);
 	stream->store = NULL;
 	stream->hold = NULL;
-	stream->reader = NULL;
+	stream->reader = stream->catchup_reader = NULL;
 	stream->is_over = true;
 	if (stream->is_notifying)
 		return; /* the pending task frees the stream */

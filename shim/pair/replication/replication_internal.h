@@ -83,6 +83,9 @@ struct replication {
 	struct transport *transport; /* set to NULL under the lock, while unused */
 	struct loop *loop;
 	struct store_reader *reader; /* for use on the loop */
+	/* Lent to one catch-up at a time.  It is opened at the start, so that the peer can still
+	 * get the data after the database file has been deleted or moved. */
+	struct store_reader *catchup_reader;
 	struct log_hold *hold;	     /* keeps the rows that the peer may need */
 	int64_t foreign_from;	     /* see replication_set_foreign_from() */
 
