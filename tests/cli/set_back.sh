@@ -34,6 +34,7 @@ ok "a kill loses nothing" [ "$(revision)" = 5 ]
 ok "and is nothing to warn of" silent
 ok "the cluster stays the same" [ "$(cluster)" = "$before" ]
 put
+ok "the revision is recorded after the answer" until_true 20 grep -q 'revision 0*6 ' "$data/kedge.seen"
 die_at_once
 rm "$data"/kedge.db-wal "$data"/kedge.db-shm
 ok "without its WAL it starts" start "$data"

@@ -251,6 +251,9 @@ def cut_power(site, first, second, hub=None):
     revision = a.revision()
     if hub:
         ledger.check(hub, TWIN)
+    # A member writes kedge.seen after it has answered. Without the newest revision there, a rollback would be silent.
+    eventually("both members have recorded the revision", lambda: all(
+        int((member.directory / "kedge.seen").read_text().split()[3]) >= revision for member in (a, b)))
     site.crash()
     lose_writes(a, first)
     lose_writes(b, second)
