@@ -86,8 +86,8 @@ struct replication {
 	/* Lent to one catch-up at a time.  It is opened at the start, so that the peer can still
 	 * get the data after the database file has been deleted or moved. */
 	struct store_reader *catchup_reader;
-	struct log_hold *hold;	     /* keeps the rows that the peer may need */
-	int64_t foreign_from;	     /* see replication_set_foreign_from() */
+	struct log_hold *hold; /* keeps the rows that the peer may need */
+	int64_t foreign_from;  /* see replication_set_foreign_from() */
 
 	pthread_mutex_t lock; /* guards all following fields */
 	pthread_cond_t changed;
