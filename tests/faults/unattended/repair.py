@@ -282,6 +282,12 @@ def both_lose_writes(site, first, second):
         require("a corrupt database is kept", kept(member) or not how.startswith(("cut", "rows")))
 
 
+def write_and_compact(member, ledger, hub):
+    ledger.write(member, 1)
+    ledger.check(hub, TWIN)
+    return member.call("kv/compaction", revision=member.revision(), physical=True)
+
+
 def site_loses_writes(site, first, second):
     hub = start_hub(site)
     ledger, revision = cut_power(site, first, second, hub)
@@ -296,9 +302,8 @@ def site_loses_writes(site, first, second):
     hub.start()
     if first.startswith("hole"):  # the placeholder of a lost value prevents a copy until it is compacted
         ledger.check(site.a)
-        ledger.write(site.a, 1)
-        ledger.check(hub, TWIN)
-        site.a.call("kv/compaction", revision=site.a.revision(), physical=True)
+        # The member may restart at any time to rebuild its database.
+        eventually("the member compacts", lambda: write_and_compact(site.a, ledger, hub))
     continues_after_loss(site, ledger, revision, 0)
     ledger.entries["later"] = "new"
     ledger.check(hub, TWIN)
