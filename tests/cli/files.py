@@ -264,7 +264,7 @@ class Saving(Case):
         kept = set(os.listdir("nightly"))
         Path("nightly/kedge-20200103T000000Z.db").write_bytes(SNAPSHOT)
         self.succeeds(save("nightly", "--keep", "1"))
-        self.assertEqual({name for name in os.listdir("nightly") if "2020" in name or "mine" in name}, kept)
+        self.assertEqual({name for name in os.listdir("nightly") if name.startswith(("kedge-2020", "mine"))}, kept)
 
     def test_export_keeps_a_partial_download_and_follows_a_link(self):
         Path("state.db.part").write_bytes(MINE)
