@@ -156,6 +156,6 @@ def publish_edge(root: str, edge: Edge) -> None:
     edge.draw(Path(root, "docs/img/edge.svg"))
     chart = "![Line chart of the time of a put, and of kedge's lag, by the delay of the links](../img/edge.svg)\n"
     replace(Path(root, "docs/reference/performance.md"),
-            {"edge-chart": chart, "edge-pods": edge.pods(), "edge-partition": edge.partitions(),
-             "edge-latency": edge.latencies()})
+            {"edge-chart": chart, "edge-pods": edge.pods(), "edge-partition": edge.partitions()})
+    replace(Path(root, "tests/bench/README.md"), {"edge-latency": edge.latencies()})
     replace(Path(root, "README.md"), {"edge": edge.headline()})
