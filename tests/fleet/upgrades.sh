@@ -40,7 +40,7 @@ test_consent() {
 	jq '{apiVersion: "apiextensions.k8s.io/v1", kind: "CustomResourceDefinition", metadata: {name: "upgrades.kedge.dev"},
 		spec: .}' "$root/sync/kube/upgrade.json" >definition.json
 	check "the site's API server accepts the definition" site create -f definition.json
-	check "the Upgrade arrives" has_field upgrade/machines .spec.kedge 0.6.1
+	check "the Upgrade arrives" has_field upgrade/machines .spec.kedge 0.7.1
 	check "it is not ready without a status" eventually shows 'no machine has reported' --site berlin
 	report first 'type: Ready, status: "True", reason: Upgraded'
 	check "its status completes the rollout" placement_reaches "$app" Complete
@@ -52,9 +52,9 @@ test_consent() {
 
 test_failure() {
 	check "the fleet copies the status" eventually ends_with 0 first fleet -n "$app" get upgrades
-	ask_for 'kedge: 0.6.2' >/dev/null
+	ask_for 'kedge: 0.7.2' >/dev/null
 	report second 'type: Ready, status: "False"'
-	check "the next version arrives" has_field upgrade/machines .spec.kedge 0.6.2
+	check "the next version arrives" has_field upgrade/machines .spec.kedge 0.7.2
 	check "the copy does not replace the site's status" has_field upgrade/machines .status.turn second
 	report second 'type: Stalled, status: "True", reason: Reverted, message: "second cannot sync\njournal"'
 	check "a failure halts the rollout" eventually shows 'Halted.*Reverted: second cannot sync'
