@@ -50,6 +50,9 @@ $(OUT)/tests/unit/%: $(OUT)/tests/unit/%.o $(HARNESS) $(OUT)/libkedge.a
 $(OUT)/tests/unit/pair/test_catchup_retry: %: %.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS) -lcmocka
 
+$(OUT)/tests/unit/pair/test_catchup_threads: %: %.o $(HARNESS) $(OUT)/libkedge.a
+	@$(LINK) -Wl,--wrap=pthread_create -o $@ $^ $(LIBS) -lcmocka
+
 $(OUT)/tests/bench/sync: $(OUT)/tests/bench/sync.o $(OUT)/tests/unit/engine/engine_rig.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS) -lcmocka
 

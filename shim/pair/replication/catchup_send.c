@@ -424,13 +424,31 @@ static void *catchup_main(void *context)
 
 /* --- lifecycle -------------------------------------------------------------------------------- */
 
+/* Without memory or a thread, the catch-up cannot begin.  The next commit asks the other member for
+ * its position again, which starts another attempt. */
+static void postpone(struct replication *stream)
+{
+	bool is_first_failure;
+
+	leader_stop(stream);
+	pthread_mutex_lock(&stream->lock);
+	stream->must_request_position = true;
+	is_first_failure = !stream->failed_sends++;
+	pthread_mutex_unlock(&stream->lock);
+	if (is_first_failure)
+		log_warn("pair: cannot get the memory or the thread to send the missing data to "
+			 "the other member; retrying after each write");
+}
+
 void catchup_start(struct replication *stream, uint64_t session,
 		   const Kedge__Stream__PairPosition *position)
 {
 	struct catchup *catchup = calloc(1, sizeof(*catchup));
 
-	if (!catchup)
+	if (!catchup) {
+		postpone(stream);
 		return;
+	}
 	catchup->stream = stream;
 	catchup->reader = stream->catchup_reader;
 	catchup->session = session;
@@ -447,6 +465,8 @@ void catchup_start(struct replication *stream, uint64_t session,
 	store_hold_move(stream->hold, stream->kept);
 	pthread_mutex_unlock(&stream->lock);
 	catchup->has_thread = !pthread_create(&catchup->thread, NULL, catchup_main, catchup);
+	if (!catchup->has_thread)
+		postpone(stream);
 }
 
 bool catchup_reads(const struct catchup *catchup)

@@ -15,7 +15,7 @@
 #define CATCHUP_PART_BYTES (256 * 1024)
 #define CATCHUP_PARTS_MAX 16
 
-/* On the loop.  Sets stream->catchup. */
+/* On the loop.  Sets stream->catchup, or arranges another attempt if the catch-up cannot begin. */
 void catchup_start(struct replication *stream, uint64_t session,
 		   const Kedge__Stream__PairPosition *position);
 void catchup_stop(struct catchup *catchup); /* accepts NULL; waits for the thread */

@@ -175,6 +175,8 @@ struct snapshot_receiver *snapshot_receive_start(struct replication *stream,
 	log_info("pair: receiving a full copy of the leader's database",
 		 LOG_INT("revision", begin->head));
 	snapshot->has_thread = !pthread_create(&snapshot->thread, NULL, snapshot_main, snapshot);
+	if (!snapshot->has_thread)
+		notify(snapshot, ERR_NOMEM);
 	return snapshot;
 }
 
