@@ -64,9 +64,17 @@ static void days_and_hours_are_those_of_the_zone(void **state)
 	(void)state;
 	expect_next("02:00-04:00" BERLIN, "Jan 1 03:00", "Jan 2 01:00", "Jan 2 03:00");
 	expect_next("02:00-04:00" BERLIN, "Jul 1 02:00", "Jul 2 00:00", "Jul 2 02:00");
-	expect_next("02:00-04:00 Singapore", "Jan 1 00:00", "Jan 1 18:00", "Jan 1 20:00");
 	expect_next("Wed 02:00-04:00 Asia/Kathmandu", "Jan 1 00:00", "Jan 2 20:15", "Jan 2 22:15");
 	expect_next("Wed 22:00-23:00 America/Denver", "Jan 1 00:00", "Jan 4 05:00", "Jan 4 06:00");
+}
+
+/* Debian 13 has the name "Singapore" only in the package tzdata-legacy. */
+static void a_zone_needs_no_slash(void **state)
+{
+	(void)state;
+	setenv("TZDIR", "/usr/share/zoneinfo/Asia", 1);
+	expect_next("02:00-04:00 Singapore", "Jan 1 00:00", "Jan 1 18:00", "Jan 1 20:00");
+	unsetenv("TZDIR");
 }
 
 static void a_range_past_midnight_belongs_to_its_first_day(void **state)
@@ -239,6 +247,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(days_and_hours_are_those_of_the_zone),
+		cmocka_unit_test(a_zone_needs_no_slash),
 		cmocka_unit_test(a_range_past_midnight_belongs_to_its_first_day),
 		cmocka_unit_test(days_are_read_as_people_type_them),
 		cmocka_unit_test(the_skipped_hour_is_missing_from_a_window),
