@@ -117,6 +117,20 @@ static void delete_unapproved_objects(struct sim_site *site, int placement)
 			site_delete(site, i);
 }
 
+/* The annotation owner=site keeps a broken image from being replaced, so only a reset helps. */
+static bool owns_broken_workload(const struct sim_site *site, int placement)
+{
+	for (int i = 0; i < OBJECTS; i++) {
+		struct sim_object object = end_object(&site->edge, i);
+
+		if (catalog[i].placement == placement && catalog[i].kind == SIM_DEPLOYMENT &&
+		    object.is_site_owned && object.fields[0] >= IMAGE_FAILS &&
+		    object.fields[0] <= IMAGE_HANGS)
+			return true;
+	}
+	return false;
+}
+
 /* The operator does only what the status asks for. */
 static void attend(void)
 {
@@ -126,6 +140,8 @@ static void attend(void)
 			operator_approve(i);
 		if (strstr(problem, "NeedsRecovery") && strstr(problem, "--skip-away"))
 			operator_skip_away(i);
+		if (!i && strstr(problem, "NeedsRecovery"))
+			helm_stop_waiting();
 		if (status_mentions(i, "kedge fleet recover"))
 			recovery_run_command(i);
 		EACH_SITE (site) {
@@ -136,6 +152,7 @@ static void attend(void)
 			delete_unapproved_objects(site, i);
 			if ((receipt.request != REQUEST_RESET || receipt.applying[0]) &&
 			    (receipt.kept || has_state(site, i, "RolledBack") ||
+			     (has_state(site, i, "Failed") && owns_broken_workload(site, i)) ||
 			     (has_state(site, i, "Blocked") && invariants_may_be_blocked(site))))
 				operator_request(i, site, REQUEST_RESET);
 		}

@@ -150,14 +150,18 @@ void helm_run(void)
 	world.model.helm_phase = (world.model.helm_phase + 1) % PHASES;
 }
 
+void helm_stop_waiting(void)
+{
+	for (int i = world.model.helm_version + 1; i <= newest; i++)
+		charts[i].waits = false;
+}
+
 void helm_note_restore(void)
 {
 	int version = world.model.helm_version + 1, phase = world.model.helm_phase;
 
 	world.is_loss_unnoticed = true;
-	/* The manual says to repeat upgrades without --wait. */
-	for (int i = version; i <= newest; i++)
-		charts[i].waits = false;
+	helm_stop_waiting();
 	if (phase != UPGRADE && phase != CLEANUP)
 		return;
 	charts[version].is_created_twice[phase == UPGRADE ? MIGRATION : NOTIFICATION] = true;

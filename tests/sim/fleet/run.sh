@@ -23,8 +23,8 @@ flags=(--seed "$first" --runs "$runs" --shrink)
 [ "$runs" -lt 200 ] || flags+=(--all-paths)
 simulate "${flags[@]}"
 # Rare histories with a restored hub: Pods that return to an old image, half-finished lost deliveries, and a download
-# for a replayed hook.
-for seed in 67470729 67470749 93000289 94000012 95000188; do simulate --seed $seed --runs 1; done
+# for a replayed hook. The last two need an operator who ends a Helm wait, and who resets a broken workload of the site.
+for seed in 67470729 67470749 93000289 94000012 95000188 50455744 50455871; do simulate --seed $seed --runs 1; done
 simulate --find-mistakes --runs 100
 if [[ $(FLEET_ASSERTS=1 "$program" --mistake no-cas --seed 1 --runs 4 2>&1) == *Assertion* ]]; then
 	passed=$((passed + 1))
