@@ -147,7 +147,8 @@ static void warn_if_not_served(const struct location_flags *flags, const struct 
 			plain_line(
 				stderr,
 				"kedge: warning: kedge.service is running, but has not opened %s. "
-				"If it uses another directory, specify that with --data-dir.",
+				"If it uses another directory, specify that with --data-dir. "
+				"Otherwise, run `kedge status` before you stop it.",
 				location->data_dir);
 	} else if (looks_usual && !find_service(&service) &&
 		   strcmp(service.data_dir, location->data_dir) != 0 &&

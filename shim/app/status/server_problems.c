@@ -10,6 +10,7 @@
 #include "shim/pair/pair.h"
 #include "shim/repair/repair_log.h"
 #include "shim/store/client_wait.h"
+#include "shim/store/files/data_files.h"
 #include "shim/store/obstacle.h"
 #include "sync/enrol/hub.h"
 #include "sync/enrol/join_failure.h"
@@ -92,6 +93,19 @@ static void add_client_wait(struct program *program, struct problems *problems)
 		problems_report(problems, waiting, "Clients wait until %s is complete.", merge);
 }
 
+/* A member that has lost its database file can get an exact copy from the other member. */
+static const char *file_remedy(const struct program *program, const struct file_fault *file)
+{
+	static const char take_other_copy[] =
+		"Do not stop this member yet: it may have the only copy open. Put the file back. "
+		"If you cannot, wait until `kedge pair status` shows `in sync`, and run "
+		"`systemctl restart kedge` here. This member then copies the other member's "
+		"database. If the other member is lost, see the manual's how-to/repair-data.md.";
+	bool is_gone = file->remedy == data_file_find(STORE_DB_NAME)->if_missing;
+
+	return program->pair && is_gone ? take_other_copy : file->remedy;
+}
+
 static void add_files(const struct program *program, const struct self_report *report,
 		      struct problems *problems)
 {
@@ -108,7 +122,8 @@ static void add_files(const struct program *program, const struct self_report *r
 
 		if (stopped_by && !strcmp(basename(file->name), stopped_by))
 			continue;
-		problems_report(problems, problem_of(PROBLEM_STATE_FILE_INVALID, file->remedy),
+		problems_report(problems,
+				problem_of(PROBLEM_STATE_FILE_INVALID, file_remedy(program, file)),
 				"`%s` in the %s directory %s.", file->name,
 				file->directory == IN_CERT_DIR ? "certificate" : "data",
 				file->state);

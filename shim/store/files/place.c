@@ -43,9 +43,7 @@ void place_watch(struct place *place, const char *db_path, int64_t now_ns)
 	if (place->is_lost)
 		log_error("the database is no longer at its path: a disk was mounted over its "
 			  "directory, or the file was moved or replaced. New writes go to a file "
-			  "that the next start will not find. If the file was deleted or replaced, "
-			  "first save the data with `kedge import --endpoints URL --data-dir "
-			  "NEW_DIR`. Then stop kedge, put the correct directory in place, and "
-			  "start kedge again",
+			  "that the next start will not find. Do not stop kedge yet, because it "
+			  "may have the only copy open. Run `kedge status` for the remedy",
 			  LOG_STRING("file", db_path));
 }
