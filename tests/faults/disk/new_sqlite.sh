@@ -23,7 +23,7 @@ fetch() { # DIRECTORY
 	# shellcheck disable=SC2016 # apt expands it
 	mirror=${DEBIAN_MIRROR:-$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep -m 1 '/debian/$')}
 	[ -n "$mirror" ] || return
-	local apt=(timeout 25 apt-get -qq -o "Dir::Etc::sourcelist=$state/list" -o "Dir::Etc::sourceparts=$state/none"
+	local apt=(timeout 180 apt-get -qq -o "Dir::Etc::sourcelist=$state/list" -o "Dir::Etc::sourceparts=$state/none"
 		-o "Dir::State::lists=$state/lists" -o "Dir::Cache=$state/cache" -o Acquire::Languages=none
 		-o Acquire::IndexTargets::deb::DEP-11::DefaultEnabled=false)
 	mkdir -p "$state"/{lists/partial,cache/archives/partial,none}
