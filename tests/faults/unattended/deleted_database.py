@@ -5,15 +5,15 @@
 Each scenario follows the remedy of `kedge status`, or the steps of docs/how-to/repair-data.md that it names. No
 acknowledged write may be lost, and the server must stay the same site, hub or member.
 """
-import shutil
-import subprocess
+import contextlib
+import pathlib
 import sys
 
 import lib  # noqa: F401 (sets the path of the modules below)
 from checks import eventually, require
-from machines import KEDGE, PREFIX, TWIN, becomes_healthy, hub_and_site, run_all, status
+from machines import PREFIX, TWIN, becomes_healthy, encode, hub_and_site, run_all, status, values
 
-EARLIER, BEFORE, AFTER = PREFIX + "earlier", PREFIX + "before", PREFIX + "after"
+BEFORE, AFTER = PREFIX + "before", PREFIX + "after"
 LOCAL = "/local"  # does not replicate
 
 
@@ -21,55 +21,58 @@ def remedies(server):
     return [problem["do"] for problem in status(server).get("problems", []) if "`kedge.db`" in str(problem)]
 
 
-def delete_database(server):
+def delete_database(server, names=("kedge.db",)):
     """Returns the remedy."""
     server.put(BEFORE)
     server.put(LOCAL)
-    (server.directory / "kedge.db").unlink()
+    for name in names:
+        (server.directory / name).unlink()
     server.put(AFTER)
     eventually("the status reports the file", lambda: remedies(server))
     return remedies(server)[0]
 
 
-def replace_by_import(site, server):
-    """The steps of the manual. Only the database is replaced, so the server keeps its identity."""
-    rescued, old_files = site.directory / "rescued", site.directory / "old-files"
-    subprocess.run([KEDGE, "import", "--endpoints", server.address, "--data-dir", rescued], check=True,
-                   capture_output=True)
-    server.stop()
-    old_files.mkdir()
-    for name in "kedge.db-wal", "kedge.db-shm":
-        if (server.directory / name).exists():
-            shutil.move(server.directory / name, old_files)
-    shutil.copy(rescued / "kedge.db", server.directory)
+def put_files_back(server):
+    """The steps of the manual: hold the open files, stop the server, and copy them to their paths."""
+    descriptors = pathlib.Path(f"/proc/{server.process.pid}/fd").iterdir()
+    by_name = {}
+    for descriptor in descriptors:
+        with contextlib.suppress(FileNotFoundError):  # A connection may have closed.
+            by_name[descriptor.readlink().name.removesuffix(" (deleted)")] = descriptor
+    with by_name["kedge.db"].open("rb") as database, by_name["kedge.db-wal"].open("rb") as wal:
+        server.stop()
+        for name, file in ("kedge.db", database), ("kedge.db-wal", wal):
+            content, path = file.read(), server.directory / name
+            path.unlink(missing_ok=True)
+            path.touch(0o600)
+            path.write_bytes(content)
     server.start()
 
 
-def disconnected_site(site):
+def in_an_outage(site, victim, lost="kedge.db"):
+    """Both sides edit and delete while they are apart. The result must be the same as without the accident."""
     hub, shop = hub_and_site(site)
-    shop.put(EARLIER)
-    eventually("the twin has the key", lambda: TWIN + EARLIER in hub.keys())
+    for name in "site-edit", "hub-edit", "site-delete", "hub-delete":
+        shop.put(PREFIX + name, "old")
+    eventually("the twin has the keys", lambda: len(values(hub, TWIN + PREFIX)) == 4)
     hub.stop()
-    require("the remedy names the manual", "repair-data.md" in delete_database(shop))
-    replace_by_import(site, shop)
-    require("the site serves all keys without its hub", {EARLIER, BEFORE, AFTER, LOCAL} <= shop.keys())
-    hub.start()
-    eventually("the twin gets them", lambda: {TWIN + EARLIER, TWIN + BEFORE, TWIN + AFTER} <= hub.keys())
-    require("the site keeps them", {EARLIER, BEFORE, AFTER, LOCAL} <= shop.keys())
-    becomes_healthy(hub, shop)
-
-
-def hub_without_its_site(site):
-    hub, shop = hub_and_site(site)
-    shop.put(EARLIER)
-    eventually("the twin has the key", lambda: TWIN + EARLIER in hub.keys())
+    shop.put(PREFIX + "site-edit", "new")
+    shop.call("kv/deleterange", key=encode(PREFIX + "site-delete"))
     shop.stop()
-    require("the remedy names the manual", "repair-data.md" in delete_database(hub))
-    hub.put(TWIN + AFTER)
-    replace_by_import(site, hub)
-    shop.start()
-    eventually("the site gets the cloud's write", lambda: {EARLIER, AFTER} <= shop.keys())
-    require("the hub keeps its keys", {TWIN + EARLIER, TWIN + AFTER, BEFORE, AFTER, LOCAL} <= hub.keys())
+    hub.start()
+    hub.put(TWIN + PREFIX + "hub-edit", "new")
+    hub.call("kv/deleterange", key=encode(TWIN + PREFIX + "hub-delete"))
+    server, other = (shop, hub) if victim == "site" else (hub, shop)
+    if server is shop:
+        hub.stop()
+        shop.start()
+    require("the remedy names the manual", "repair-data.md" in delete_database(server, lost.split(",")))
+    put_files_back(server)
+    require("the server has its keys before the other returns", {BEFORE, AFTER, LOCAL} <= server.keys())
+    other.start()
+    expected = {"site-edit": "new", "hub-edit": "new", **({"before": "", "after": ""} if server is shop else {})}
+    eventually("both sides have each edit and each deletion",
+               lambda: values(shop, PREFIX) == values(hub, TWIN + PREFIX) == expected)
     becomes_healthy(hub, shop)
 
 
@@ -78,9 +81,8 @@ def leader_whose_follower_is_lost(site):
     follower.stop()
     leader.becomes("leads alone")
     delete_database(leader)
-    replace_by_import(site, leader)
-    leader.becomes("waits")
-    leader.must("pair", "promote", "--force")
+    put_files_back(leader)
+    leader.becomes("leads alone")
     require("the leader serves all keys", {"old", BEFORE, AFTER, LOCAL} <= leader.keys())
 
 
@@ -89,7 +91,7 @@ def leader_whose_follower_returns(site):
     follower.stop()
     leader.becomes("leads alone")
     remedy = delete_database(leader)
-    require(f"the remedy relies on the other member: {remedy}", "`in sync`" in remedy and "import" not in remedy)
+    require(f"the remedy relies on the other member: {remedy}", "`in sync`" in remedy)
     follower.start()
     site.in_sync()
     leader.stop()
@@ -100,5 +102,6 @@ def leader_whose_follower_returns(site):
     becomes_healthy(leader, follower)
 
 
-SCENARIOS = "disconnected_site hub_without_its_site leader_whose_follower_is_lost leader_whose_follower_returns".split()
+SCENARIOS = """in_an_outage:site in_an_outage:hub in_an_outage:site:kedge.db,kedge.db-wal,kedge.db-shm
+    leader_whose_follower_is_lost leader_whose_follower_returns""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
