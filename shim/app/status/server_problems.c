@@ -93,23 +93,29 @@ static void add_client_wait(struct program *program, struct problems *problems)
 		problems_report(problems, waiting, "Clients wait until %s is complete.", merge);
 }
 
-/* A member that has lost its database file can get an exact copy from the other member. */
-static const char *file_remedy(const struct program *program, const struct file_fault *file)
+/* The remedy for a database file that is gone, or NULL if the file is in place.  A member of a pair
+ * can get an exact copy from the other member. */
+static const char *database_remedy(const struct program *program, const struct self_report *report)
 {
 	static const char take_other_copy[] =
 		"Do not stop this member yet: it may have the only copy open. Put the file back. "
 		"If you cannot, wait until `kedge pair status` shows `in sync`, and run "
 		"`systemctl restart kedge` here. This member then copies the other member's "
 		"database. If the other member is lost, see the manual's how-to/repair-data.md.";
-	bool is_gone = file->remedy == data_file_find(STORE_DB_NAME)->if_missing;
+	const char *rescue = data_file_find(STORE_DB_NAME)->if_missing;
 
-	return program->pair && is_gone ? take_other_copy : file->remedy;
+	for (size_t i = 0; i < report->files.count; i++)
+		if (report->files.list[i].remedy == rescue)
+			return program->pair ? take_other_copy : rescue;
+	return NULL;
 }
 
 static void add_files(const struct program *program, const struct self_report *report,
 		      struct problems *problems)
 {
 	const char *stopped_by = program->damaged_sync_file;
+	/* It replaces the remedies of other files, because their restart would discard the data. */
+	const char *rescue = database_remedy(program, report);
 
 	if (stopped_by)
 		problems_report(problems,
@@ -122,11 +128,11 @@ static void add_files(const struct program *program, const struct self_report *r
 
 		if (stopped_by && !strcmp(basename(file->name), stopped_by))
 			continue;
-		problems_report(problems,
-				problem_of(PROBLEM_STATE_FILE_INVALID, file_remedy(program, file)),
-				"`%s` in the %s directory %s.", file->name,
-				file->directory == IN_CERT_DIR ? "certificate" : "data",
-				file->state);
+		problems_report(
+			problems,
+			problem_of(PROBLEM_STATE_FILE_INVALID, rescue ? rescue : file->remedy),
+			"`%s` in the %s directory %s.", file->name,
+			file->directory == IN_CERT_DIR ? "certificate" : "data", file->state);
 	}
 	health_problems_add_inodes(problems, report->free_inodes, report->inodes);
 	if (report->kept.count >= THRESHOLD_KEPT_COUNT ||
