@@ -108,7 +108,9 @@ static enum err run_check(struct verifier *verifier)
 	enum err e;
 
 	verifier->was_interrupted = false;
-	e = store_check(verifier->data_dir, &report, problem);
+	e = store_check_place(verifier->store);
+	if (!e)
+		e = store_check(verifier->data_dir, &report, problem);
 	if (report.out)
 		fclose(report.out);
 	release_memory();

@@ -11,17 +11,18 @@
 enum err store_reader_new(struct store *store, struct store_reader **ret_reader)
 {
 	struct store_reader *reader = calloc(1, sizeof(*reader));
-	enum err e = ERR_OK;
+	enum err e;
 
 	if (!reader)
 		return fault(ERR_NOMEM, "a reader");
 	reader->store = store;
-	if (store->is_scratch)
+	e = store_check_place(store);
+	if (!e && store->is_scratch)
 		scratch_reader_init(reader);
-	else
+	else if (!e)
 		e = conn_open(&reader->conn, store->db_path, CONN_READ, store->config.no_fsync);
-	if (!e)
-		e = place_check(&store->place, store->db_path);
+	if (!e) /* The file may have been replaced in the meantime. */
+		e = store_check_place(store);
 	if (e) {
 		conn_close(&reader->conn);
 		free(reader);

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""deleted_database.py KEDGE [SCENARIO...] : kedge.db is deleted while the server runs.
+"""deleted_database.py KEDGE [SCENARIO...] : kedge.db is deleted or replaced while the server runs.
 
 Each scenario follows the remedy of `kedge status`, or the steps of docs/how-to/repair-data.md that it names. No
 acknowledged write may be lost, and the server must stay the same site, hub or member.
@@ -29,6 +29,8 @@ def delete_database(server, names=("kedge.db",)):
         (server.directory / name).unlink()
     server.put(AFTER)
     eventually("the status reports the file", lambda: remedies(server))
+    advice = {problem["do"] for problem in status(server)["problems"] if "`kedge.db" in str(problem)}
+    require(f"no other missing file has the advice to restart: {advice}", len(advice) == 1)
     return remedies(server)[0]
 
 
@@ -76,6 +78,22 @@ def in_an_outage(site, victim, lost="kedge.db"):
     becomes_healthy(hub, shop)
 
 
+def replaced(site):
+    """A second database under the same name would share the index of the WAL, and reset it under the server."""
+    _, shop = hub_and_site(site)
+    shop.put(BEFORE)
+    shop.must("snapshot", "save", site.directory / "backup.db")
+    shop.put(LOCAL, "x" * 1000000)
+    (site.directory / "backup.db").rename(shop.directory / "kedge.db")
+    index = (shop.directory / "kedge.db-shm").stat().st_size
+    require("a request that needs a new connection fails", shop.command("conflicts", "list").returncode)
+    require("the index of the WAL is intact", (shop.directory / "kedge.db-shm").stat().st_size == index)
+    shop.put(AFTER)
+    eventually("the status reports the file", lambda: remedies(shop))
+    put_files_back(shop)
+    require("the site has all keys", {BEFORE, AFTER, LOCAL} <= shop.keys())
+
+
 def leader_whose_follower_is_lost(site):
     leader, follower = site.create(witness=True)
     follower.stop()
@@ -103,5 +121,5 @@ def leader_whose_follower_returns(site):
 
 
 SCENARIOS = """in_an_outage:site in_an_outage:hub in_an_outage:site:kedge.db,kedge.db-wal,kedge.db-shm
-    leader_whose_follower_is_lost leader_whose_follower_returns""".split()
+    replaced leader_whose_follower_is_lost leader_whose_follower_returns""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
