@@ -84,15 +84,18 @@ enum err shell_open_unfinished(struct shell *shell, const char *data_dir,
 	return e;
 }
 
-/* Without a server, opening the database would discard every commit after a damaged frame. */
-static bool needs_wal_repair(const char *data_dir, char *problem)
+/* Opening the database would destroy a WAL that belongs to another file.  Without a server, it
+ * would also discard every commit after a damaged frame. */
+static enum err check_wal(const char *data_dir, char *problem)
 {
 	char *path = datadir_path(data_dir, STORE_DB_NAME);
-	bool is_damaged = path && !access(path, R_OK | W_OK) && !wal_is_in_use(path) &&
-			  wal_check(path, problem) == ERR_DAMAGED;
+	enum err e = path ? wal_check_owner(path, problem) : ERR_OK;
 
+	if (!e && path && !access(path, R_OK | W_OK) && !wal_is_in_use(path) &&
+	    wal_check(path, problem) == ERR_DAMAGED)
+		e = ERR_DAMAGED;
 	free(path);
-	return is_damaged;
+	return e;
 }
 
 enum err shell_open(struct shell *shell, const char *data_dir, char problem[STORE_PROBLEM_BYTES])
@@ -101,8 +104,9 @@ enum err shell_open(struct shell *shell, const char *data_dir, char problem[STOR
 	enum err e;
 
 	*shell = (struct shell){0};
-	if (needs_wal_repair(data_dir, problem))
-		return ERR_DAMAGED;
+	e = check_wal(data_dir, problem);
+	if (e)
+		return e;
 	e = shell_open_unfinished(shell, data_dir, problem);
 	causes = e ? 0 : shell->store.wait.causes;
 	if (!causes)

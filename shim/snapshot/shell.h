@@ -19,7 +19,8 @@ struct shell {
 	bool is_open;
 };
 
-/* Fails during a client wait (client_wait.h), and if the WAL of a stopped server is damaged.
+/* Fails during a client wait (client_wait.h), if the WAL of a stopped server is damaged, and if
+ * the database of a running server has been replaced.
  * A process that has the database open must use shell_open_unfinished(), to keep its locks. */
 enum err shell_open(struct shell *shell, const char *data_dir, char problem[STORE_PROBLEM_BYTES]);
 enum err shell_open_unfinished(struct shell *shell, const char *data_dir,

@@ -86,6 +86,22 @@ bool wal_is_in_use(const char *db_path)
 	return is_locked;
 }
 
+/* SQLite locks the database before the index, and unlocks it after the index.  The last look
+ * excludes a process that has closed both in the meantime. */
+enum err wal_check_owner(const char *db_path, char problem[STORE_PROBLEM_BYTES])
+{
+	char index_path[PATH_MAX + sizeof("-shm")];
+
+	snprintf(index_path, sizeof(index_path), "%s-shm", db_path);
+	if (access(db_path, R_OK) || !wal_is_in_use(index_path) || wal_is_in_use(db_path) ||
+	    !wal_is_in_use(index_path))
+		return ERR_OK;
+	return problem_say(problem, ERR_STORAGE,
+			   "cannot open %s: this file has replaced the database that a running "
+			   "process uses. Do not stop the server, and run `kedge status`",
+			   db_path);
+}
+
 bool wal_has_repair_notice(const char *db_path)
 {
 	char target[sizeof(WAL_REPAIR_NOTICE) + 1] = "";
@@ -106,6 +122,9 @@ enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 				   "cannot open %s: a repair was interrupted. Starting the server "
 				   "or running `kedge repair` completes it",
 				   db_path);
+	e = wal_check_owner(db_path, problem);
+	if (e)
+		return e;
 	if (asprintf(&path, "%s-wal", db_path) < 0)
 		return fault(ERR_NOMEM, "a path");
 	e = wal_scan_open(&scan, path, db_path);

@@ -24,8 +24,11 @@ enum wal_sight wal_look(const char *wal_path);
 
 /* For a database of kedge that this process does not have open.  Returns DAMAGED if SQLite would
  * drop a commit, if the last commit expects more pages than the database and the WAL hold, or if
- * the database is a link to WAL_REPAIR_NOTICE. */
+ * the database is a link to WAL_REPAIR_NOTICE.  It includes wal_check_owner(). */
 enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
+/* Likewise.  Returns STORAGE if another process uses the WAL with a database that is no longer at
+ * this path.  Opening the path would fold that WAL into the wrong file, and delete it. */
+enum err wal_check_owner(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
 bool wal_has_repair_notice(const char *db_path);
 /* Whether another process has the database open, which this one must not.  If none has, opening it
  * runs SQLite's recovery, which destroys the evidence that wal_check() needs. */

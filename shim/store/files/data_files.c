@@ -19,7 +19,7 @@
 const struct data_file data_files[] = {
 	{"kedge.db", DAMAGE_REPAIRED, DATABASE,
 	 .if_missing = "Do not stop the server yet: it may have the only copy open. Put the file "
-		       "back. If it was deleted, follow \"The database file is gone\" in the "
+		       "back. If you cannot, follow \"The database file is gone\" in the "
 		       "manual's how-to/repair-data.md."},
 	{"kedge.db-wal", DAMAGE_REPAIRED, DATABASE, .if_missing = RESTART},
 	{"kedge.db-shm", DAMAGE_HARMLESS, DATABASE, .if_missing = RESTART},

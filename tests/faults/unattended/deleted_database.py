@@ -79,15 +79,22 @@ def in_an_outage(site, victim, lost="kedge.db"):
 
 
 def replaced(site):
-    """A second database under the same name would share the index of the WAL, and reset it under the server."""
+    """A second database under the same name would share the WAL and its index, and reset them under the server."""
     _, shop = hub_and_site(site)
     shop.put(BEFORE)
     shop.must("snapshot", "save", site.directory / "backup.db")
-    shop.put(LOCAL, "x" * 1000000)
+    shop.put(LOCAL)
     (site.directory / "backup.db").rename(shop.directory / "kedge.db")
     index = (shop.directory / "kedge.db-shm").stat().st_size
     require("a request that needs a new connection fails", shop.command("conflicts", "list").returncode)
     require("the index of the WAL is intact", (shop.directory / "kedge.db-shm").stat().st_size == index)
+    backup = (shop.directory / "kedge.db").read_bytes()
+    for words in ("snapshot", "save", site.directory / "later.db"), ("check",):
+        done = shop.command(*words)
+        require(f"{words[0]} fails and names the cause: {done}",
+                done.returncode and "has replaced the database" in done.stdout + done.stderr)
+    shop.command("doctor")
+    require("no command has folded the WAL into the backup", (shop.directory / "kedge.db").read_bytes() == backup)
     shop.put(AFTER)
     eventually("the status reports the file", lambda: remedies(shop))
     put_files_back(shop)
