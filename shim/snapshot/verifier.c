@@ -11,6 +11,7 @@
 #include "shim/snapshot/page_scan.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/set_aside.h"
+#include "shim/store/internal.h"
 #include "shim/store/replica.h"
 
 #include <malloc.h>
@@ -108,7 +109,7 @@ static enum err run_check(struct verifier *verifier)
 	enum err e;
 
 	verifier->was_interrupted = false;
-	e = store_check_place(verifier->store);
+	e = place_check(&verifier->store->place, verifier->store->db_path);
 	if (!e)
 		e = store_check(verifier->data_dir, &report, problem);
 	if (report.out)

@@ -176,11 +176,6 @@ void store_stats(const struct store *store, struct store_stats *ret_stats)
 	*ret_stats = stats;
 }
 
-enum err store_check_place(const struct store *store)
-{
-	return place_check(&store->place, store->db_path);
-}
-
 enum err store_probe(struct store *store)
 {
 	struct store_reader *reader = NULL;

@@ -222,9 +222,6 @@ enum err store_hash(struct store_reader *reader, uint32_t *ret_hash);
 /* Reads the newest row and the settings through a new connection, so that no cache of kedge's can
  * answer.  It may block on the disk. */
 enum err store_probe(struct store *store);
-/* STORAGE if the database's path no longer leads to the open file.  The server must not open the
- * path then: SQLite would reset the index of the WAL, which the writer has mapped. */
-enum err store_check_place(const struct store *store);
 
 /* Says in a sentence which data store_open() found missing.  NULL: it found none missing. */
 const char *store_loss(const struct store *store);

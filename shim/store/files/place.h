@@ -24,7 +24,8 @@ struct place {
 
 /* Of a database that was just opened. */
 void place_note(struct place *place, const char *db_path);
-/* STORAGE where it is another file, or none. */
+/* Returns STORAGE if the path leads to another file, or to none.  The server must not open the path
+ * then, because SQLite would reset the index of the WAL, which the writer has mapped. */
 enum err place_check(const struct place *place, const char *db_path);
 /* Looks every ten seconds, and says it once. */
 void place_watch(struct place *place, const char *db_path, int64_t now_ns);

@@ -16,13 +16,13 @@ enum err store_reader_new(struct store *store, struct store_reader **ret_reader)
 	if (!reader)
 		return fault(ERR_NOMEM, "a reader");
 	reader->store = store;
-	e = store_check_place(store);
+	e = place_check(&store->place, store->db_path);
 	if (!e && store->is_scratch)
 		scratch_reader_init(reader);
 	else if (!e)
 		e = conn_open(&reader->conn, store->db_path, CONN_READ, store->config.no_fsync);
 	if (!e) /* The file may have been replaced in the meantime. */
-		e = store_check_place(store);
+		e = place_check(&store->place, store->db_path);
 	if (e) {
 		conn_close(&reader->conn);
 		free(reader);
