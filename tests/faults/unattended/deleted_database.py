@@ -5,11 +5,9 @@
 Each scenario follows the remedy of `kedge status`, or the steps of docs/how-to/repair-data.md that it names. No
 acknowledged write may be lost, and the server must stay the same site, hub or member.
 """
-import contextlib
-import pathlib
 import sys
 
-import lib  # noqa: F401 (sets the path of the modules below)
+from lib import put_files_back
 from checks import eventually, require
 from machines import PREFIX, TWIN, becomes_healthy, encode, hub_and_site, run_all, status, values
 
@@ -32,23 +30,6 @@ def delete_database(server, names=("kedge.db",)):
     advice = {problem["do"] for problem in status(server)["problems"] if "`kedge.db" in str(problem)}
     require(f"no other missing file has the advice to restart: {advice}", len(advice) == 1)
     return remedies(server)[0]
-
-
-def put_files_back(server):
-    """The steps of the manual: hold the open files, stop the server, and copy them to their paths."""
-    descriptors = pathlib.Path(f"/proc/{server.process.pid}/fd").iterdir()
-    by_name = {}
-    for descriptor in descriptors:
-        with contextlib.suppress(FileNotFoundError):  # A connection may have closed.
-            by_name[descriptor.readlink().name.removesuffix(" (deleted)")] = descriptor
-    with by_name["kedge.db"].open("rb") as database, by_name["kedge.db-wal"].open("rb") as wal:
-        server.stop()
-        for name, file in ("kedge.db", database), ("kedge.db-wal", wal):
-            content, path = file.read(), server.directory / name
-            path.unlink(missing_ok=True)
-            path.touch(0o600)
-            path.write_bytes(content)
-    server.start()
 
 
 def in_an_outage(site, victim, lost="kedge.db"):

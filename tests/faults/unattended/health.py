@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 
-from lib import FAULTS, Date, doctor_errors, flip, without_override
+from lib import FAULTS, Date, doctor_errors, flip, put_files_back, without_override
 from checks import Skipped, eventually, happens, require, soon
 from machines import (KEDGE, PREFIX, TWIN, Hub, Ledger, Member, Site, Witness, alerts, becomes_healthy, encode,
                       hub_and_site, in_namespaces, is_healthy, metric, run_all, single, start_hub, status)
@@ -99,12 +99,6 @@ class Setting:
         fill()
         self.victim.start()
 
-    def import_open_database(self):
-        saved = self.site.directory / "imported"
-        subprocess.run([KEDGE, "import", "--endpoints", self.victim.address, "--data-dir", saved], check=True,
-                       capture_output=True)
-        self.replace_database(lambda: shutil.move(saved / "kedge.db", self.victim.directory))
-
     def restore_snapshot(self):
         restored = self.site.directory / "restored"
         subprocess.run([KEDGE, "snapshot", "restore", self.snapshot, "--data-dir", restored], check=True,
@@ -136,8 +130,8 @@ class Setting:
             self.restore_lost(path)
         elif "kedge.repairs" in advice:
             (self.victim.directory / "kedge.repairs").unlink()
-        elif "`kedge import" in advice:
-            self.import_open_database()
+        elif '"The database file is gone"' in advice:
+            put_files_back(self.victim)
         elif "`kedge pair acknowledge`" in advice:
             self.servers[0].must("pair", "acknowledge")
         elif "`kedge pair set --witness" in advice:

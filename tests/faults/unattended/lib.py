@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the tests of unattended operation share: faults of files and dates, and the steps of an operator."""
+import contextlib
 import json
 import os
 import pathlib
@@ -61,3 +62,20 @@ class Date:
 
     def set(self, unix_time):
         self.shift(unix_time - time.time())
+
+
+def put_files_back(server):
+    """The steps of "The database file is gone" in the manual. The server is stopped and started."""
+    descriptors = pathlib.Path(f"/proc/{server.process.pid}/fd").iterdir()
+    by_name = {}
+    for descriptor in descriptors:
+        with contextlib.suppress(FileNotFoundError):  # A connection may have closed.
+            by_name[descriptor.readlink().name.removesuffix(" (deleted)")] = descriptor
+    with by_name["kedge.db"].open("rb") as database, by_name["kedge.db-wal"].open("rb") as wal:
+        server.stop()
+        for name, file in ("kedge.db", database), ("kedge.db-wal", wal):
+            content, path = file.read(), server.directory / name
+            path.unlink(missing_ok=True)
+            path.touch(0o600)
+            path.write_bytes(content)
+    server.start()
