@@ -124,9 +124,10 @@ static void restore_column(struct restoring *restoring)
 	enum err e = ERR_OK;
 
 	if (is_identity(&closed->id) && !plain) {
-		reply_fail(
-			reply, "Restore the other fields one by one",
-			"this field identifies the object, and another object has this name now");
+		reply_fail(reply,
+			   "If that object is being deleted, try again when it is gone. Otherwise, "
+			   "restore the other fields one by one",
+			   "this field identifies the object, and an object with this name exists");
 		return;
 	}
 	if (!plain)

@@ -59,7 +59,7 @@ static enum err stamp_as_new(struct open_key *open)
 }
 
 /* Writes that local clients made while a deletion was pending are deleted with the object, and are
- * kept in the journal. */
+ * kept in the journal.  That also holds for a deletion that only sets the deletionTimestamp. */
 static enum err end_view(struct open_key *open)
 {
 	struct stamper *stamper = open->stamper;
@@ -85,6 +85,8 @@ static enum err end_view(struct open_key *open)
 	vector_cut(&seen, &self, held.revision);
 	if (!e)
 		e = journal_ended(&ending, &view, &open->state);
+	if (!e)
+		e = journal_terminated(&ending, &view, &open->state);
 	vector_fini(&seen);
 	return e;
 }
