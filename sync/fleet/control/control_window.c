@@ -34,16 +34,24 @@ void control_take_window(const struct fleet_controller *controller, struct track
 }
 
 /* `helm install` makes several revisions: the definitions and hooks, the application, and further
- * hooks.  The removal of a finished hook disturbs nothing either. */
+ * hooks.  An installation may remove a finished hook.  The removal of any other object is an
+ * update, because something at the site may depend on it. */
 static bool only_installs(const struct fleet_revision *base, const struct fleet_revision *target)
 {
 	bool has_application = false;
 	bool has_first_workload = rollback_has_same_workloads(base, &revision_empty) &&
 				  !rollback_has_same_workloads(target, &revision_empty);
 
-	for (size_t i = 0; i < base->count; i++)
-		has_application |= !has_first_workload && !base->objects[i].facts.is_hook &&
-				   !object_kind_has(base->objects[i].key, KIND_OWN_STATUS);
+	for (size_t i = 0; i < base->count; i++) {
+		const struct revision_object *old = &base->objects[i];
+
+		if (old->facts.is_hook)
+			continue;
+		if (!revision_find(target, old->key))
+			return false;
+		has_application |=
+			!has_first_workload && !object_kind_has(old->key, KIND_OWN_STATUS);
+	}
 	for (size_t i = 0; i < target->count; i++) {
 		const struct revision_object *new = &target->objects[i];
 		const struct revision_object *old = revision_find(base, new->key);

@@ -156,19 +156,40 @@ static void a_release_that_fails_after_it_has_passed_can_be_reverted_at_any_hour
 	assert_true(has_image(BERLIN WEB, "1"));
 }
 
-static void the_first_workload_is_an_installation(void **state)
+static void remove_workload(void)
 {
-	(void)state;
 	hub_put(FLEET_OBJECTS WEB, NO_OBJECT);
 	pass(SETTLE_S);
 	assert_true(approve());
 	pass(SETTLE_S);
+}
+
+static void the_first_workload_is_an_installation(void **state)
+{
+	(void)state;
+	remove_workload();
 	set_window(NIGHT);
 	release("2");
 	assert_true(has_image(BERLIN WEB, "2"));
 	put_workload(EXTRA, "1", "");
 	pass(SETTLE_S);
 	assert_berlin("Scheduled");
+}
+
+static void a_first_workload_waits_if_its_release_removes_an_object(void **state)
+{
+	(void)state;
+	remove_workload();
+	set_window(NIGHT);
+	hub_put(FLEET_OBJECTS SETTINGS, NO_OBJECT);
+	release("2");
+	assert_true(approve());
+	pass(SETTLE_S);
+	assert_berlin("Scheduled");
+	assert_string_equal(setting_at(BERLIN), "1");
+	leap_to(2);
+	assert_true(has_image(BERLIN WEB, "2"));
+	assert_int_equal(hub_get(BERLIN SETTINGS).size, 0);
 }
 
 int main(void)
@@ -191,6 +212,8 @@ int main(void)
 			a_release_that_fails_after_it_has_passed_can_be_reverted_at_any_hour,
 			begin_web),
 		cmocka_unit_test_setup(the_first_workload_is_an_installation, begin_web),
+		cmocka_unit_test_setup(a_first_workload_waits_if_its_release_removes_an_object,
+				       begin_web),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);
