@@ -212,11 +212,13 @@ static void reject(const struct site_slot *slot, struct receipt_notes *notes)
 	const struct rollout_stage *stage = &rollout->stages[slot->stage];
 	unsigned mark = (slot->all_marks & MARK_FAILED) ? MARK_FAILED : MARK_PROGRESSING;
 
-	/* The same revision may have been released again since the site got it. */
+	/* An intermediate revision stands for the release to which it leads.  A later release
+	 * counts instead if it has the same revision as the site. */
 	notes->rejected = notes->finishing ? notes->finishing : slot->receipt.sequence;
 	if (!strcmp(slot->receipt.revision, rollout->current))
 		notes->rejected = rollout->sequence;
-	else if (!strcmp(slot->receipt.revision, stage->passed))
+	else if (!strcmp(slot->receipt.revision, stage->passed) &&
+		 stage->passed_sequence > notes->rejected)
 		notes->rejected = stage->passed_sequence;
 	for (size_t i = slot->marked->count; i--;)
 		if (slot->marks[i] & mark)

@@ -297,6 +297,60 @@ static void a_custom_resource_prevents_a_rollback(void **state)
 	assert_refused("added example.com/databases/shop/db");
 }
 
+static void put_single_stage(const char *fields)
+{
+	put_placement("shop", TEXT("'siteSelector':{},'progressDeadline':'%ds'" ROLL_BACK
+				   ",'stages':[{'name':'all','maxFailed':1%s}]",
+				   DEADLINE_S, fields));
+}
+
+static void report_failure(const char *key)
+{
+	json_t *object = stored_json_parse(hub_get(key));
+
+	json_object_set_new(json_object_get(object, "status"), "conditions",
+			    json_pack("[{ss ss ss}]", "type", "Progressing", "status", "False",
+				      "reason", "ProgressDeadlineExceeded"));
+	hub_put(key, stored_json_print(&work, object));
+	json_decref(object);
+}
+
+/* The site gets the passed revision first, because the hook that it has missed follows that one. */
+static void a_rollback_on_the_way_to_a_release_rejects_that_release(void **state)
+{
+	(void)state;
+	put_single_stage("");
+	hub_put(FLEET_OBJECTS "secrets/shop/sh.helm.release.v1.app.v1",
+		object_of("Secret", FLEET_UID, "'labels':{'name':'app','owner':'helm'},",
+			  "'type':'helm.sh/release.v1'"));
+	pass(2 * SETTLE_S);
+	put_canary(false);
+	release("2");
+	put_job("'annotations':{'helm.sh/hook':'post-upgrade','kedge.dev/hook':'upgrade app "
+		"migrate'},");
+	complete_job(OSLO "jobs/shop/migrate");
+	hub_put(FLEET_OBJECTS "jobs/shop/migrate", NO_OBJECT);
+	pass(2 * SETTLE_S);
+	put_single_stage(",'soak':'1h'");
+	put_setting(FLEET_OBJECTS, "a", "2");
+	pass(SETTLE_S);
+
+	is_berlin_down = true;
+	put_canary(true);
+	pass(SETTLE_S);
+	assert_true(has_image(BERLIN WEB, "2"));
+	report_failure(BERLIN WEB);
+	for (int i = 0; !has_image(BERLIN WEB, "1"); i++) {
+		if (i == UNDONE_S)
+			fail_msg("berlin is not rolled back: %s", site_summary("berlin"));
+		hub_run(1);
+	}
+	is_berlin_down = false;
+	pass(SETTLE_S);
+	assert_true(has_image(BERLIN WEB, "1"));
+	assert_berlin("RolledBack");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -327,6 +381,8 @@ int main(void)
 			a_job_that_was_released_before_the_workloads_prevents_one_rollback,
 			begin_web),
 		cmocka_unit_test_setup(a_custom_resource_prevents_a_rollback, begin_web),
+		cmocka_unit_test_setup(a_rollback_on_the_way_to_a_release_rejects_that_release,
+				       begin_web),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);
