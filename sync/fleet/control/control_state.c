@@ -158,7 +158,9 @@ void control_count(struct fleet_controller *controller, struct tracked_placement
 		counts->states[slot->state]++;
 		if (slot->state == DELIVERY_BLOCKED)
 			count_blocked(slot, counts);
-		counts->skippable += slot->state == DELIVERY_AWAY && !slot->is_incompatible;
+		/* A site that is ahead of the hub lowers minReady already. */
+		counts->skippable += slot->state == DELIVERY_AWAY && !slot->is_incompatible &&
+				     (!slot->recovery.is_ahead || slot->recovery.can_rebase);
 		counts->recovering += slot->state == DELIVERY_PROGRESSING &&
 				      control_was_ready(slot) && slot->stability.unready_ms &&
 				      !strcmp(slot->receipt.revision, placement->rollout.current);

@@ -70,7 +70,7 @@ struct stage_counts {
 	int64_t incompatible; /* other blocked sites that spec.onIncompatible lets the stage pass */
 	int64_t recovering;   /* progressing sites that have been ready with the revision */
 	int64_t unsettled;    /* ready sites that have not been so for long since a relapse */
-	int64_t skippable;    /* sites that are away, and not known to be incompatible */
+	int64_t skippable;    /* sites that are away, and not known to be incompatible or ahead */
 	int64_t skipped;      /* disconnected sites that minReady leaves out */
 
 	/* Sites that are ahead of a restored hub neither halt the stage nor hold it up. */

@@ -444,6 +444,24 @@ static void a_trail_that_an_older_hub_did_not_extend_is_ignored(void **state)
 	assert_ready(AT_BERLIN, "2", "");
 }
 
+static void a_skipped_site_that_is_ahead_lowers_min_ready_only_once(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	put_site("oslo", "'annotations':{'kedge.dev/window':'at night'}", "twin");
+	put_placement("shop", "'siteSelector':{},'stages':[{'name':'all','minReady':'100%'}]");
+	pass(SETTLE_S);
+	back_up();
+	set_app(2);
+	restore();
+	connect_berlin(false);
+	set_app(3);
+	assert_true(approve_as(APPROVE_SKIP_AWAY));
+	pass(SETTLE_S);
+	assert_string_equal(app_at(AT_OSLO), "1");
+	assert_contains((const char *)hub_get(SHOP).data, "\"phase\":\"NeedsSites\"");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -470,6 +488,7 @@ int main(void)
 		cmocka_unit_test(a_restored_site_is_updated_again),
 		cmocka_unit_test(a_nonsense_receipt_stops_only_its_site),
 		cmocka_unit_test(a_trail_that_an_older_hub_did_not_extend_is_ignored),
+		cmocka_unit_test(a_skipped_site_that_is_ahead_lowers_min_ready_only_once),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);
