@@ -63,6 +63,17 @@ static bool conditions_hold(const struct etcd_txn *txn)
 						.condition_count = txn->condition_count});
 }
 
+static bool deletes_fleet_object(const struct etcd_txn *txn)
+{
+	for (size_t i = 0; i < txn->delete_count; i++) {
+		struct bytes key = txn->deletes[i];
+
+		if (slice_skip(&key, FLEET_OBJECTS) && object_index(key) >= 0)
+			return true;
+	}
+	return false;
+}
+
 static void apply(struct sim_controller *controller, struct fleet_commit *commit)
 {
 	if (world.is_hub_full && commit->txn.put_count) {
@@ -78,7 +89,9 @@ static void apply(struct sim_controller *controller, struct fleet_commit *commit
 		commit->revision = server_commit(&world.hub, &commit->txn);
 		commit->result = FLEET_COMMITTED;
 	}
-	controller->is_informed &= commit->result == FLEET_COMMITTED;
+	/* A controller that empties a namespace reads the result only in its next step. */
+	controller->is_informed &=
+		commit->result == FLEET_COMMITTED && !deletes_fleet_object(&commit->txn);
 }
 
 static void commit_one(struct sim_controller *controller, struct fleet_commit *commit)

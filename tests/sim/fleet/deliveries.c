@@ -411,10 +411,12 @@ void check_delivery(const struct sim_controller *controller, const struct etcd_t
 		check_twin_write(&delivery, write_at(txn, i), is_question);
 	if (is_question)
 		return;
+	/* After a removal, a site may get an older revision, and then the approved one again. */
 	for (int i = 0; i < OBJECTS && !after->applying[0]; i++)
 		if (catalog[i].placement == delivery.placement &&
-		    after->sequence == hub_rollout(delivery.placement).sequence)
-			histories[delivery.site->index].may_delete[i] = false;
+		    (is_removal || after->sequence == hub_rollout(delivery.placement).sequence))
+			histories[delivery.site->index].may_delete[i] =
+				is_removal && was_ever_approved[i];
 	world.result->paths[PATH_REPLAY] += strcmp(delivery.goal.name, delivery.name) != 0;
 	count_path(after->applying[0] ? PATH_CONTINUED : is_removal ? PATH_REMOVAL : PATH_DELIVERY);
 }

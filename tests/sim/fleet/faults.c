@@ -83,6 +83,7 @@ void back_up_or_restore_site(void)
 {
 	struct sim_site *site = &world.sites[below(2)];
 	bool rolls_back = one_in(2);
+	bool is_held[OBJECTS];
 
 	if (!site->server.backup || one_in(3)) {
 		world_trace("  %s is backed up", site->name);
@@ -95,7 +96,9 @@ void back_up_or_restore_site(void)
 	server_restore(&site->server, rolls_back);
 	site->reconciled = 0;
 	/* A rollback leaves out the objects whose changes were held at the time of the backup. */
-	if (rolls_back && site_held_changes(site))
-		invariants_note_takeover(site, object_index(BYTES_LITERAL("secrets/shop/pins")));
+	site_find_held_objects(site, is_held);
+	for (int i = 0; rolls_back && i < OBJECTS; i++)
+		if (is_held[i])
+			invariants_note_takeover(site, i);
 	invariants_note_restore(site);
 }

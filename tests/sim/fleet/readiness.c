@@ -26,10 +26,13 @@ static void examine(const struct sim_site *site, int placement)
 	enum sim_health health = HEALTH_PROGRESSING;
 
 	if (receipt.delivered_generation != record->receipt.delivered_generation ||
-	    receipt.delivered_ms != record->receipt.delivered_ms)
-		*record = (struct readiness){
-			.changed_ms = world.now_ms,
-			.was_ready = was_ready_before_rebase(site, record, &receipt)};
+	    receipt.delivered_ms != record->receipt.delivered_ms) {
+		bool was_ready = was_ready_before_rebase(site, record, &receipt);
+
+		*record = (struct readiness){.changed_ms = world.now_ms,
+					     .was_ready = was_ready,
+					     .relapses = was_ready ? record->relapses : 0};
+	}
 	if (receipt.revision[0] && !receipt.applying[0] &&
 	    receipt.observed >= receipt.delivered_generation)
 		health = health_in_twin(site, receipt.revision);
@@ -129,8 +132,14 @@ void readiness_note_hub_restore(void)
 	for (int i = 0; i < CONTROLLERS; i++)
 		readiness_note_start(&world.controllers[i]);
 	EACH_SITE (site)
-		for (int i = 0; i < PLACEMENTS; i++)
+		for (int i = 0; i < PLACEMENTS; i++) {
+			struct readiness *record = &records[site->index][i];
+
 			examine(site, i);
+			/* An earlier receipt comes back with the relapses that it has counted. */
+			if (!record->relapses)
+				record->relapses = (int)record->receipt.notes.stability.relapses;
+		}
 }
 
 void readiness_check_failure(const struct sim_controller *controller, const struct sim_site *site,
@@ -140,6 +149,9 @@ void readiness_check_failure(const struct sim_controller *controller, const stru
 
 	if (!controller->is_informed || !record->was_seen_ready[controller - world.controllers] ||
 	    !is_proven(&record->receipt))
+		return;
+	/* A restored site that holds the delivery has lost it, which is not a relapse. */
+	if (record->receipt.observed < record->receipt.delivered_generation)
 		return;
 	count_path(PATH_RELAPSED);
 	/* After a second relapse, the controller may have missed the recovery from the first. */

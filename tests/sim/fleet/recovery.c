@@ -82,6 +82,10 @@ void recovery_check_delivery(const struct delivery *delivery)
 		world.model.values_ms[site->index][delivery->placement] = delivery->after.values_ms;
 	if (!delivery->name[0])
 		return; /* The operator has asked for the removal. */
+	/* A controller that has not heard of the restore may finish a lost delivery. */
+	if (delivery->controller->has_gap && delivery->before.applying[0] &&
+	    !strcmp(delivery->name, delivery->before.applying))
+		return;
 	if (!delivery->before.applying[0] && !delivery->is_rollback && delivery->goal.sequence &&
 	    delivery->goal.sequence <= world.model.held_sequence[delivery->placement])
 		delivery_fail(delivery, "F12", "begins a release of the backup without a decision",

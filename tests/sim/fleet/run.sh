@@ -25,6 +25,15 @@ simulate "${flags[@]}"
 # Rare histories with a restored hub: Pods that return to an old image, half-finished lost deliveries, and a download
 # for a replayed hook. The last two need an operator who ends a Helm wait, and who resets a broken workload of the site.
 for seed in 67470729 67470749 93000289 94000012 95000188 50455744 50455871; do simulate --seed $seed --runs 1; done
+# A first workload that comes with a removal, a rollback of an intermediate revision, a skipped site that is ahead of
+# the hub, and a site that is restored with the policy rollback while it holds a delivery.
+for seed in 20339046 47000474 47000134 31000017; do simulate --seed $seed --runs 1; done
+# A controller that empties a namespace, a site that keeps crashing during its rebase, and a controller that hears late
+# of a restore.
+for seed in 52000295 52000344 68000321; do simulate --seed $seed --runs 1; done
+# A site that is removed and added again, an answer just before a disconnection, an edit during a held deletion, a
+# restored receipt with relapses, a restored Node, and a restored site that answers an old receipt.
+for seed in 73000931 84000104 84000107 84000224 84000565 89300796; do simulate --seed $seed --runs 1; done
 simulate --find-mistakes --runs 100
 if [[ $(FLEET_ASSERTS=1 "$program" --mistake no-cas --seed 1 --runs 4 2>&1) == *Assertion* ]]; then
 	passed=$((passed + 1))

@@ -517,6 +517,29 @@ static bool take_held_key(void *context, struct bytes name, struct bytes value)
 	return held->count < HELD_MAX;
 }
 
+/* The caller finishes the workspace. */
+static void read_held_keys(const struct sim_site *site, struct held_keys *held)
+{
+	struct space_reader reader = engine_reader(site->edge.engine, site->server.reader);
+
+	held->count = 0;
+	workspace_init(&held->work);
+	must(engine_records(&reader, RECORD_HELD, BYTES_LITERAL(""), take_held_key, held),
+	     "engine_records");
+}
+
+void site_find_held_objects(const struct sim_site *site, bool ret_is_held[OBJECTS])
+{
+	struct held_keys held;
+
+	memset(ret_is_held, 0, OBJECTS * sizeof(*ret_is_held));
+	read_held_keys(site, &held);
+	for (size_t i = 0; i < held.count; i++)
+		if (slice_skip(&held.keys[i], "/registry/") && object_index(held.keys[i]) >= 0)
+			ret_is_held[object_index(held.keys[i])] = true;
+	workspace_fini(&held.work);
+}
+
 /* An object that may have moved counts for the Placement that has it in the twin. */
 static bool may_concern(const struct sim_site *site, struct bytes key, int placement)
 {
@@ -534,15 +557,12 @@ static bool may_concern(const struct sim_site *site, struct bytes key, int place
 
 bool site_holds_for(const struct sim_site *site, int placement)
 {
-	struct space_reader reader = engine_reader(site->edge.engine, site->server.reader);
-	struct held_keys held = {.count = 0};
+	struct held_keys held;
 	bool holds = false;
 
 	if (!site_held_changes(site))
 		return false;
-	workspace_init(&held.work);
-	must(engine_records(&reader, RECORD_HELD, BYTES_LITERAL(""), take_held_key, &held),
-	     "engine_records");
+	read_held_keys(site, &held);
 	for (size_t i = 0; i < held.count; i++)
 		holds |= may_concern(site, held.keys[i], placement);
 	workspace_fini(&held.work);
@@ -558,12 +578,9 @@ static void on_verdict(void *context, enum err e, const enum err *results)
 
 void site_approve_held_changes(struct sim_site *site)
 {
-	struct space_reader reader = engine_reader(site->edge.engine, site->server.reader);
-	struct held_keys held = {.count = 0};
+	struct held_keys held;
 
-	workspace_init(&held.work);
-	must(engine_records(&reader, RECORD_HELD, BYTES_LITERAL(""), take_held_key, &held),
-	     "engine_records");
+	read_held_keys(site, &held);
 	if (held.count) {
 		world_trace("  %s approves %zu held changes", site->name, held.count);
 		count_path(PATH_HELD);

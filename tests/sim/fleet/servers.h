@@ -35,6 +35,7 @@ struct receipt end_receipt(const struct link_end *end, int placement);
 int64_t site_held_changes(const struct sim_site *site);
 /* Whether one of the held changes is of this Placement. */
 bool site_holds_for(const struct sim_site *site, int placement);
+void site_find_held_objects(const struct sim_site *site, bool ret_is_held[OBJECTS]);
 void site_approve_held_changes(struct sim_site *site);
 
 #endif

@@ -172,3 +172,17 @@ void site_set_version(struct sim_site *site, int minor)
 		   object_node(&work, minor));
 	workspace_fini(&work);
 }
+
+void site_repeat_version(struct sim_site *site)
+{
+	struct workspace work;
+	bool is_reported;
+
+	workspace_init(&work);
+	is_reported =
+		bytes_equal(server_get(&work, &site->server, "/registry/", "minions/node").value,
+			    object_node(&work, site->minor));
+	workspace_fini(&work);
+	if (!is_reported)
+		site_set_version(site, site->minor);
+}

@@ -16,5 +16,7 @@ void site_claim_ownership(struct sim_site *site, int index);
 void site_delete(struct sim_site *site, int index);
 void site_delete_receipt(struct sim_site *site, int placement);
 void site_set_version(struct sim_site *site, int minor);
+/* As a kubelet does, corrects a Node that has an outdated version after a restore. */
+void site_repeat_version(struct sim_site *site);
 
 #endif
