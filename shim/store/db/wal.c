@@ -86,8 +86,8 @@ bool wal_is_in_use(const char *db_path)
 	return is_locked;
 }
 
-/* SQLite locks the database before the index, and unlocks it after the index.  The last look
- * excludes a process that has closed both in the meantime. */
+/* SQLite locks the database before the index, and unlocks it after the index.  The index is checked
+ * a second time, because a process may have closed both files between the first two checks. */
 enum err wal_check_owner(const char *db_path, char problem[STORE_PROBLEM_BYTES])
 {
 	char index_path[PATH_MAX + sizeof("-shm")];

@@ -26,8 +26,9 @@ enum wal_sight wal_look(const char *wal_path);
  * drop a commit, if the last commit expects more pages than the database and the WAL hold, or if
  * the database is a link to WAL_REPAIR_NOTICE.  It includes wal_check_owner(). */
 enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
-/* Likewise.  Returns STORAGE if another process uses the WAL with a database that is no longer at
- * this path.  Opening the path would fold that WAL into the wrong file, and delete it. */
+/* For a database that this process does not have open.  Returns STORAGE if another process uses
+ * the WAL with a database that is no longer at this path.  If the path were opened, SQLite would
+ * write the WAL's pages into the wrong file, and then delete the WAL. */
 enum err wal_check_owner(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
 bool wal_has_repair_notice(const char *db_path);
 /* Whether another process has the database open, which this one must not.  If none has, opening it
