@@ -343,6 +343,30 @@ def lost_identity(site, role):
     require("the remedy works", not lacks_identity(new))
 
 
+def emptied_identity(site):
+    """The files of a member are deleted, but their directory is not."""
+    member = site.create()[1]
+    member.stop()
+    for path in (member.directory / "pair").iterdir():
+        path.unlink()
+    member.start()
+    require("the server reports it", lacks_identity(member))
+    member.stop()
+    member.must("pair", "leave")
+    member.start()
+    require("the remedy works", not lacks_identity(member))
+
+
+def left_without_running(site):
+    """The snapshot of a pair is restored for a new pair, which is given up before its first start."""
+    new = Member(site, "new")
+    new.must("snapshot", "restore", save(site.create()[0]))
+    new.must("pair", "create", "--address", site.new_address(), "--witness", "none")
+    new.must("pair", "leave")
+    new.start()
+    require("the server is meant to run alone", not lacks_identity(new) and "old" in new.keys())
+
+
 def import_in_place(site):
     etcd = Etcd(site, "etcd")
     etcd.start()
@@ -370,6 +394,7 @@ if __name__ == "__main__":
                  "hub_with_placement:--keep-history",
                  *(f"paired:{role}:{which}" for role in ("site", "hub") for which in ("leader", "follower")),
                  *(f"lost_identity:{role}" for role in ("site", "hub", "pair")),
+                 "emptied_identity", "left_without_running",
                  *(f"interrupted:{kind}:{call}" for kind in ("single", "pair")
                    for call in ("link", "rename", "unlink", "symlink"))]
     sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

@@ -8,6 +8,8 @@
 #include "shim/app/setup/k3s_config.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/base/small_file.h"
+#include "shim/base/user_path.h"
 #include "shim/pair/membership/membership.h"
 #include "shim/pair/witness/witness_token.h"
 #include "shim/store/store.h"
@@ -127,21 +129,33 @@ static int preview_leave(const struct invocation *call, const char *kept)
 	return verb_print(call, &out);
 }
 
+/* The file of the raft term outlasts the membership, and thereby records that the database of a
+ * pair is meant to be served alone.  A member that has never run has no such file yet. */
+static bool record_leaving(const char *data_dir)
+{
+	char path[PATH_MAX + 16];
+
+	snprintf(path, sizeof(path), "%s/" PAIR_DIRECTORY, data_dir);
+	(void)mkdir(path, 0700);
+	snprintf(path, sizeof(path), "%s/" PAIR_DIRECTORY "/term", data_dir);
+	return user_path_exists(path) || small_file_replace(path, BYTES_LITERAL("0 0\n"), 0600);
+}
+
 /* The member that keeps the data remains the site, whose key the other member still has. */
 static enum err leave(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
 		      char problem[PAIR_PROBLEM_BYTES])
 {
-	char path[PATH_MAX + 8];
 	enum err e;
 
-	/* The empty directory records that the database of a pair is meant to be served alone. */
-	snprintf(path, sizeof(path), "%s/" PAIR_DIRECTORY, data_dir);
-	if (origin_find_missing(data_dir, NULL) == MISSING_PAIR && !mkdir(path, 0700))
+	if (origin_find_missing(data_dir, NULL) == MISSING_PAIR && record_leaving(data_dir))
 		return ERR_OK;
 	e = pair_check_removal(data_dir, ret_kept, problem);
 	if (!e && !ret_kept[0] && file_exists(data_dir, STORE_DB_NAME))
 		e = site_keys_add(data_dir, true, problem);
-	return e ? e : pair_remove_member(data_dir, ret_kept, problem);
+	if (e)
+		return e;
+	(void)record_leaving(data_dir); /* If this fails, the status advises a second attempt. */
+	return pair_remove_member(data_dir, ret_kept, problem);
 }
 
 int pair_leave_run(const struct invocation *call)

@@ -140,7 +140,7 @@ bool origin_has_sites(const char *data_dir)
 }
 
 /* A member gets the sync identity from its peer.  A server that has left its hub or its pair on
- * purpose has the directory sync.left-1 or pair. */
+ * purpose has the directory sync.left-1 or the file pair/term. */
 enum missing_identity origin_find_missing(const char *data_dir, struct store *store)
 {
 	const struct data_roles roles = data_roles_of(data_dir);
@@ -158,8 +158,8 @@ enum missing_identity origin_find_missing(const char *data_dir, struct store *st
 	if (!is_known && origin.has_own_engine && !roles.is_hub &&
 	    !has_file(data_dir, "sync.left-1"))
 		return MISSING_SITE;
-	return origin.has_terms && !has_file(data_dir, PAIR_DIRECTORY) ? MISSING_PAIR
-								       : MISSING_NONE;
+	return origin.has_terms && !has_file(data_dir, PAIR_DIRECTORY "/term") ? MISSING_PAIR
+									       : MISSING_NONE;
 }
 
 /* The watermarks name the engines even if the database is lost. */
