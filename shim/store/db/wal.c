@@ -2,12 +2,16 @@
 #include "shim/store/db/wal.h"
 
 #include "shim/base/limits.h"
+#include "shim/base/small_file.h"
+#include "shim/base/user_path.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/db/wal_index.h"
 #include "shim/store/db/wal_scan.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
+#include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
@@ -88,17 +92,47 @@ bool wal_is_in_use(const char *db_path)
 
 /* SQLite locks the database before the index, and unlocks it after the index.  The index is checked
  * a second time, because a process may have closed both files between the first two checks. */
-enum err wal_check_owner(const char *db_path, char problem[STORE_PROBLEM_BYTES])
+static bool has_foreign_index(const char *db_path)
 {
 	char index_path[PATH_MAX + sizeof("-shm")];
 
 	snprintf(index_path, sizeof(index_path), "%s-shm", db_path);
-	if (access(db_path, R_OK) || !wal_is_in_use(index_path) || wal_is_in_use(db_path) ||
-	    !wal_is_in_use(index_path))
+	return !access(db_path, R_OK) && wal_is_in_use(index_path) && !wal_is_in_use(db_path) &&
+	       wal_is_in_use(index_path);
+}
+
+/* If the index was deleted too, only the server's descriptors show which database it uses. */
+static bool is_deleted_under_server(const char *db_path)
+{
+	char directory[PATH_MAX], path[PATH_MAX + 32], target[PATH_MAX + 32];
+	bool is_found = false;
+	glob_t files = {0};
+	uint64_t pid;
+
+	if (!realpath(user_path_directory(db_path, path), directory))
+		return false;
+	snprintf(path, sizeof(path), "%s/" STORE_LOCK_NAME, directory);
+	pid = small_file_number(path, "", 0);
+	snprintf(path, sizeof(path), "/proc/%" PRIu64 "/fd/*", pid);
+	if (pid != (uint64_t)getpid())
+		(void)glob(path, GLOB_NOSORT, NULL, &files);
+	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME " (deleted)", directory);
+	for (size_t i = 0; !is_found && i < files.gl_pathc; i++)
+		is_found = readlink(files.gl_pathv[i], target, sizeof(target)) ==
+				   (ssize_t)strlen(path) &&
+			   !memcmp(target, path, strlen(path));
+	globfree(&files);
+	return is_found;
+}
+
+enum err wal_check_owner(const char *db_path, char problem[STORE_PROBLEM_BYTES])
+{
+	if (!has_foreign_index(db_path) &&
+	    (wal_is_in_use(db_path) || !is_deleted_under_server(db_path)))
 		return ERR_OK;
 	return problem_say(problem, ERR_STORAGE,
-			   "cannot open %s: this file has replaced the database that a running "
-			   "process uses. Do not stop the server, and run `kedge status`",
+			   "cannot open %s: the file was deleted or replaced while the server is "
+			   "running. Do not stop the server, and run `kedge status`",
 			   db_path);
 }
 

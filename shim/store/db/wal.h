@@ -27,8 +27,8 @@ enum wal_sight wal_look(const char *wal_path);
  * the database is a link to WAL_REPAIR_NOTICE.  It includes wal_check_owner(). */
 enum err wal_check(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
 /* For a database that this process does not have open.  Returns STORAGE if another process uses
- * the WAL with a database that is no longer at this path.  If the path were opened, SQLite would
- * write the WAL's pages into the wrong file, and then delete the WAL. */
+ * a database that is no longer at this path.  If the path were opened, a command would read the
+ * wrong data, and SQLite could write the WAL's pages into the wrong file and delete the WAL. */
 enum err wal_check_owner(const char *db_path, char problem[STORE_PROBLEM_BYTES]);
 bool wal_has_repair_notice(const char *db_path);
 /* Whether another process has the database open, which this one must not.  If none has, opening it
