@@ -62,7 +62,7 @@ outputs:
         source: >-
           `machine` if the periodic checks of the machine have found the problem, and otherwise absent
         is-cause: >-
-          `true` for a wrong clock or a changed address, from which other problems may follow, and otherwise absent
+          `true` for a problem to solve first (a wrong clock, a changed address or a lost database file), and otherwise absent
         condition: >-
           For a problem of a pair, the name of the [condition](../internals/pair-protocol.md#conditions). Some other problems
           have `refused` (the hub refuses this site), `identity-missing` (the data directory lacks the identity of its

@@ -28,8 +28,8 @@ struct problem {
 	const char *machine;   /* of that site */
 	const char *subject;   /* of a finding of the doctor */
 	bool is_from_machine;  /* the checks of the machine have found it, not the server */
-	/* A wrong clock or a changed address, from which other problems follow.  Views for people
-	 * show it first.  JSON keeps the order of severity, on which programs rely. */
+	/* Other problems follow from it, as from a wrong clock, or must wait for its remedy.  Views
+	 * for people show it first.  JSON keeps the order of severity, on which programs rely. */
 	bool is_cause;
 };
 
@@ -41,6 +41,9 @@ struct problems {
 	size_t omitted;
 	enum severity worst;
 	enum problems_detail detail;
+	/* Optional: the remedy for a database file that is gone.  Every other remedy that is added
+	 * then begins with a warning, because it may advise a restart, which discards the file. */
+	const char *rescue;
 	size_t capacity;
 	struct arena texts;
 };

@@ -113,9 +113,7 @@ static const char *database_remedy(const struct program *program, const struct s
 static void add_files(const struct program *program, const struct self_report *report,
 		      struct problems *problems)
 {
-	const char *stopped_by = program->damaged_sync_file;
-	/* It replaces the remedies of other files, because their restart would discard the data. */
-	const char *rescue = database_remedy(program, report);
+	const char *stopped_by = program->damaged_sync_file, *rescue = problems->rescue;
 
 	if (stopped_by)
 		problems_report(problems,
@@ -125,14 +123,17 @@ static void add_files(const struct program *program, const struct self_report *r
 				"Sync is stopped: %s.", program->sync_damage);
 	for (size_t i = 0; i < report->files.count; i++) {
 		const struct file_fault *file = &report->files.list[i];
+		const bool needs_rescue = rescue && data_file_is(file->name, FILE_IN_USE) &&
+					  data_file_is(file->name, FILE_OPEN);
+		struct problem problem = problem_of(PROBLEM_STATE_FILE_INVALID,
+						    needs_rescue ? rescue : file->remedy);
 
 		if (stopped_by && !strcmp(basename(file->name), stopped_by))
 			continue;
-		problems_report(
-			problems,
-			problem_of(PROBLEM_STATE_FILE_INVALID, rescue ? rescue : file->remedy),
-			"`%s` in the %s directory %s.", file->name,
-			file->directory == IN_CERT_DIR ? "certificate" : "data", file->state);
+		problem.is_cause = needs_rescue;
+		problems_report(problems, problem, "`%s` in the %s directory %s.", file->name,
+				file->directory == IN_CERT_DIR ? "certificate" : "data",
+				file->state);
 	}
 	health_problems_add_inodes(problems, report->free_inodes, report->inodes);
 	if (report->kept.count >= THRESHOLD_KEPT_COUNT ||
@@ -324,6 +325,7 @@ static void collect_without_sync(struct program *program, struct problems *probl
 	const struct self_report report = self_check_report(&program->self_check);
 	struct kube_certificates kube;
 
+	problems->rescue = database_remedy(program, &report);
 	add_lockout(program, problems);
 	add_health(program, now_s, problems);
 	add_commits(program, &report, problems);

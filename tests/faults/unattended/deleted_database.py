@@ -59,27 +59,63 @@ def in_an_outage(site, victim, lost="kedge.db"):
     becomes_healthy(hub, shop)
 
 
-def replaced(site):
+def commands_refuse(site, server):
+    for words in ("snapshot", "save", site.directory / "later.db"), ("check",):
+        done = server.command(*words)
+        require(f"{words[0]} fails and names the cause: {done}",
+                done.returncode and "was deleted or replaced" in done.stdout + done.stderr)
+
+
+def replaced(site, old_file="deleted"):
     """A second database under the same name would share the WAL and its index, and reset them under the server."""
     _, shop = hub_and_site(site)
     shop.put(BEFORE)
     shop.must("snapshot", "save", site.directory / "backup.db")
     shop.put(LOCAL)
+    if old_file == "moved":
+        (shop.directory / "kedge.db").rename(site.directory / "kedge.db")
     (site.directory / "backup.db").rename(shop.directory / "kedge.db")
     index = (shop.directory / "kedge.db-shm").stat().st_size
     require("a request that needs a new connection fails", shop.command("conflicts", "list").returncode)
     require("the index of the WAL is intact", (shop.directory / "kedge.db-shm").stat().st_size == index)
     backup = (shop.directory / "kedge.db").read_bytes()
-    for words in ("snapshot", "save", site.directory / "later.db"), ("check",):
-        done = shop.command(*words)
-        require(f"{words[0]} fails and names the cause: {done}",
-                done.returncode and "has replaced the database" in done.stdout + done.stderr)
+    commands_refuse(site, shop)
     shop.command("doctor")
     require("no command has folded the WAL into the backup", (shop.directory / "kedge.db").read_bytes() == backup)
     shop.put(AFTER)
     eventually("the status reports the file", lambda: remedies(shop))
     put_files_back(shop)
     require("the site has all keys", {BEFORE, AFTER, LOCAL} <= shop.keys())
+
+
+def all_files_replaced(site):
+    """No lock shows that the file is old, so a backup of it would look like a success."""
+    _, shop = hub_and_site(site)
+    shop.put(BEFORE)
+    shop.must("snapshot", "save", site.directory / "backup.db")
+    delete_database(shop, ("kedge.db", "kedge.db-wal", "kedge.db-shm"))
+    (site.directory / "backup.db").rename(shop.directory / "kedge.db")
+    commands_refuse(site, shop)
+    put_files_back(shop)
+    shop.must("snapshot", "save", site.directory / "later.db")
+    require("the site has all keys", {BEFORE, AFTER, LOCAL} <= shop.keys())
+
+
+def with_another_problem(site):
+    """The remedy for the hub's certificate is a restart, which has to wait for the rescue."""
+    hub, _ = hub_and_site(site)
+
+    def advice():
+        return [problem["do"] for problem in status(hub)["problems"] if "hub.pem" in problem["says"]]
+
+    (hub.directory / "sync/hub.pem").unlink()
+    eventually("the status advises a restart", lambda: any(text.startswith("Run `systemctl") for text in advice()))
+    delete_database(hub)
+    require(f"that advice now begins with a warning: {advice()}", advice()[0].startswith("Do not stop or restart"))
+    for command in "status", "doctor":
+        text = hub.command(command).stdout
+        require(f"{command} shows the rescue before the restart: {text}",
+                0 <= text.find("Do not stop the server yet") < text.find("systemctl restart kedge"))
 
 
 def leader_whose_follower_is_lost(site):
@@ -109,5 +145,6 @@ def leader_whose_follower_returns(site):
 
 
 SCENARIOS = """in_an_outage:site in_an_outage:hub in_an_outage:site:kedge.db,kedge.db-wal,kedge.db-shm
-    replaced leader_whose_follower_is_lost leader_whose_follower_returns""".split()
+    replaced replaced:moved all_files_replaced with_another_problem
+    leader_whose_follower_is_lost leader_whose_follower_returns""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
