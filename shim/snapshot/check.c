@@ -181,13 +181,14 @@ enum err store_check(const char *data_dir, struct check_report *report,
 	problem[0] = 0;
 	if (!db_path)
 		return problem_say(problem, fault(ERR_NOMEM, "path"), "out of memory");
-	if (access(db_path, R_OK | W_OK))
+	e = wal_check_owner(db_path, problem);
+	if (!e && access(db_path, R_OK | W_OK))
 		e = problem_say(
 			problem, ERR_STORAGE,
 			"cannot open %s for reading and writing. Pass the --data-dir that `kedge "
 			"serve` uses, and run the command as the server's user",
 			db_path);
-	else
+	if (!e)
 		e = examine(db_path, report, problem);
 	if (e == ERR_NO_SPACE)
 		problem_say(problem, e, "the disk is full. Free some space");

@@ -10,6 +10,7 @@
 #include "shim/store/deferred_loss.h"
 #include "shim/store/files/adopt.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/deleted_db.h"
 #include "shim/store/files/set_back.h"
 #include "shim/store/files/users_copy.h"
 #include "shim/store/load.h"
@@ -302,12 +303,17 @@ void store_stop(struct store *store)
 
 void store_close(struct store *store)
 {
+	struct deleted_db deleted = {-1, -1};
+
 	if (!store)
 		return;
 	if (store->writer)
 		seen_set(&store->seen, store->identity.cluster_id, store_settled(store));
+	if (store->writer && !store->is_scratch)
+		deleted = deleted_db_open(&store->place, store->db_path);
 	seen_close(&store->seen);
 	writer_free(store->writer); /* the last connection: folds the WAL into the database */
+	deleted_db_save(&deleted, store->data_dir);
 	if (store->lock_fd >= 0 && private_index_is_allowed(store->data_dir))
 		private_index_end();
 	index_free(store->index);

@@ -8,7 +8,7 @@
 
 #define LOOK_NS (10 * NS_PER_SECOND)
 
-static bool holds(const struct place *place, const char *db_path)
+bool place_holds(const struct place *place, const char *db_path)
 {
 	struct stat status;
 
@@ -26,7 +26,7 @@ void place_note(struct place *place, const char *db_path)
 
 enum err place_check(const struct place *place, const char *db_path)
 {
-	return holds(place, db_path)
+	return place_holds(place, db_path)
 		       ? ERR_OK
 		       : fault(ERR_STORAGE,
 			       "%s is not the file that this server has open: a disk was mounted "
@@ -39,7 +39,7 @@ void place_watch(struct place *place, const char *db_path, int64_t now_ns)
 	if (place->is_lost || now_ns < place->next_ns)
 		return;
 	place->next_ns = now_ns + LOOK_NS;
-	place->is_lost = !holds(place, db_path);
+	place->is_lost = !place_holds(place, db_path);
 	if (place->is_lost)
 		log_error("the database is no longer at its path: a disk was mounted over its "
 			  "directory, or the file was moved or replaced. New writes go to a file "

@@ -24,6 +24,7 @@ struct place {
 
 /* Of a database that was just opened. */
 void place_note(struct place *place, const char *db_path);
+bool place_holds(const struct place *place, const char *db_path);
 /* Returns STORAGE if the path leads to another file, or to none.  The server must not open the path
  * then, because SQLite would reset the index of the WAL, which the writer has mapped. */
 enum err place_check(const struct place *place, const char *db_path);

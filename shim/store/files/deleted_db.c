@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "shim/store/files/deleted_db.h"
+
+#include "shim/base/limits.h"
+#include "shim/base/log.h"
+#include "shim/base/user_path.h"
+#include "shim/store/files/datadir.h"
+#include "shim/store/files/set_aside.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PIECE_BYTES (16 * MIB)
+
+/* Returns a duplicate of a descriptor whose file has or had this path, or -1. */
+static int duplicate(const glob_t *links, const char *path)
+{
+	const size_t size = strlen(path);
+
+	for (size_t i = 0; i < links->gl_pathc; i++) {
+		const char *link = links->gl_pathv[i];
+		char target[PATH_MAX + 32] = "";
+
+		if (readlink(link, target, sizeof(target) - 1) > 0 &&
+		    !strncmp(target, path, size) &&
+		    (!target[size] || !strcmp(target + size, " (deleted)")))
+			return fcntl((int)strtol(strrchr(link, '/') + 1, NULL, 10), F_DUPFD_CLOEXEC,
+				     0);
+	}
+	return -1;
+}
+
+struct deleted_db deleted_db_open(const struct place *place, const char *db_path)
+{
+	struct deleted_db deleted = {-1, -1};
+	char directory[PATH_MAX], path[PATH_MAX + 32];
+	glob_t links = {0};
+
+	if (place_holds(place, db_path) || !realpath(user_path_directory(db_path, path), directory))
+		return deleted;
+	(void)glob("/proc/self/fd/*", GLOB_NOSORT, NULL, &links);
+	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME " (deleted)", directory);
+	deleted.database = duplicate(&links, path);
+	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME "-wal", directory);
+	if (deleted.database >= 0)
+		deleted.wal = duplicate(&links, path);
+	globfree(&links);
+	return deleted;
+}
+
+/* The copy gets its name only when it is complete.  Returns an errno. */
+static int copy_file(int from, const char *directory, const char *name)
+{
+	char path[PATH_MAX + 32], part[PATH_MAX + 48];
+	ssize_t size;
+	off_t offset = 0;
+	int to, error = 0;
+
+	snprintf(path, sizeof(path), "%s/%s", directory, name);
+	snprintf(part, sizeof(part), "%s.part", path);
+	to = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (to < 0)
+		return errno;
+	do
+		size = sendfile(to, from, &offset, PIECE_BYTES);
+	while (size > 0);
+	if (size < 0 || fsync(to) || rename(part, path)) {
+		error = errno;
+		unlink(part);
+	}
+	close(to);
+	return error;
+}
+
+/* The WAL is first, because the database without it would look complete. */
+static enum err copy_files(const struct deleted_db *deleted, const char *directory, char *problem)
+{
+	int error = mkdir(directory, 0700) ? errno : 0;
+
+	if (!error && deleted->wal >= 0)
+		error = copy_file(deleted->wal, directory, STORE_DB_NAME "-wal");
+	if (!error)
+		error = copy_file(deleted->database, directory, STORE_DB_NAME);
+	return error ? problem_say(problem, ERR_STORAGE, "%s", strerror(error))
+		     : datadir_sync(directory, problem);
+}
+
+void deleted_db_save(struct deleted_db *deleted, const char *data_dir)
+{
+	char directory[PATH_MAX], problem[PROBLEM_BYTES] = "";
+
+	if (deleted->database < 0)
+		return;
+	if (set_aside_path(data_dir, "former", directory, problem) ||
+	    copy_files(deleted, directory, problem))
+		log_error("the database was deleted while the server was running, and it cannot be "
+			  "saved",
+			  LOG_STRING("error", problem));
+	else
+		log_warn("the database was deleted while the server was running, so kedge has "
+			 "saved it. To use it again, see the manual's how-to/repair-data.md",
+			 LOG_STRING("directory", directory));
+	close(deleted->database);
+	if (deleted->wal >= 0)
+		close(deleted->wal);
+}
