@@ -352,9 +352,24 @@ def emptied_identity(site):
     member.start()
     require("the server reports it", lacks_identity(member))
     member.stop()
+    require("a dry run agrees", member.ask("pair", "leave", "--dry-run")["would-keep-data"])
     member.must("pair", "leave")
     member.start()
     require("the remedy works", not lacks_identity(member))
+
+
+def left_with_a_snapshot(site):
+    """A follower that has left has lost nothing, so it must not repair itself from its snapshot."""
+    leader, follower = site.create(witness=True)
+    save(follower)
+    leader.put("new")
+    seen = follower.revision()
+    follower.stop()
+    follower.must("pair", "leave")
+    follower.start()
+    require("the server is empty, and reuses no revision", not follower.keys() and follower.revision() > seen)
+    becomes_healthy(follower)
+    require("it records no loss", not (follower.directory / "kedge.loss").exists())
 
 
 def left_without_running(site):
@@ -394,7 +409,7 @@ if __name__ == "__main__":
                  "hub_with_placement:--keep-history",
                  *(f"paired:{role}:{which}" for role in ("site", "hub") for which in ("leader", "follower")),
                  *(f"lost_identity:{role}" for role in ("site", "hub", "pair")),
-                 "emptied_identity", "left_without_running",
+                 "emptied_identity", "left_with_a_snapshot", "left_without_running",
                  *(f"interrupted:{kind}:{call}" for kind in ("single", "pair")
                    for call in ("link", "rename", "unlink", "symlink"))]
     sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

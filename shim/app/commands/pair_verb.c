@@ -142,14 +142,17 @@ static bool record_leaving(const char *data_dir)
 }
 
 /* The member that keeps the data remains the site, whose key the other member still has. */
-static enum err leave(const char *data_dir, char ret_kept[PAIR_PROBLEM_BYTES],
+static enum err leave(const char *data_dir, bool is_dry_run, char ret_kept[PAIR_PROBLEM_BYTES],
 		      char problem[PAIR_PROBLEM_BYTES])
 {
 	enum err e;
 
-	if (origin_find_missing(data_dir, NULL) == MISSING_PAIR && record_leaving(data_dir))
+	if (origin_find_missing(data_dir, NULL) == MISSING_PAIR &&
+	    (is_dry_run || record_leaving(data_dir)))
 		return ERR_OK;
 	e = pair_check_removal(data_dir, ret_kept, problem);
+	if (is_dry_run)
+		return e;
 	if (!e && !ret_kept[0] && file_exists(data_dir, STORE_DB_NAME))
 		e = site_keys_add(data_dir, true, problem);
 	if (e)
@@ -163,7 +166,7 @@ int pair_leave_run(const struct invocation *call)
 	char problem[PAIR_PROBLEM_BYTES] = "", kept[PAIR_PROBLEM_BYTES] = "";
 	bool is_dry_run = invocation_has(call, "--dry-run");
 
-	if ((is_dry_run ? pair_check_removal : leave)(call->location.data_dir, kept, problem))
+	if (leave(call->location.data_dir, is_dry_run, kept, problem))
 		return verb_cannot(problem, "remove %s from its pair", call->location.data_dir);
 	if (is_dry_run)
 		return preview_leave(call, kept);

@@ -408,7 +408,8 @@ static bool must_not_be_empty(struct server_files *server)
 {
 	struct buffer users = BUFFER_INIT(USERS_COPY_BYTES_MAX);
 	bool has_copy = file_bytes(server, USERS_COPY_NAME) >= 0;
-	bool has_served = file_bytes(server, SEEN_NAME) > 0;
+	const struct seen seen = seen_read(server->data_dir);
+	bool has_served = file_bytes(server, SEEN_NAME) > 0 && !seen_is_released(&seen);
 	bool may_have_users =
 		has_copy && (!users_copy_read(server->data_dir, &users) || users.size);
 

@@ -33,10 +33,12 @@ const struct missing_identity_text missing_identity_texts[] = {
 			  "identity, so nothing replicates to the hub.",
 			  COPY("sync") "Without a copy, join the hub again. If the server is meant "
 				       "to run without a hub, stop it and run `kedge leave`."},
-	[MISSING_PAIR] = {"The database is that of a pair, but the data directory lacks a member's "
-			  "identity, so this server is independent of that pair.",
-			  COPY("pair") "If the server is meant to run alone, create a new pair, or "
-				       "stop it and run `kedge pair leave`."},
+	[MISSING_PAIR] =
+		{"The database is that of a pair, but the data directory lacks a member's "
+		 "identity, so this server is independent of that pair.",
+		 COPY("pair") "Without a copy, join the other member again with a token from "
+			      "`kedge pair replace`. If the server is meant to run alone, "
+			      "create a new pair, or stop it and run `kedge pair leave`."},
 };
 
 struct database_origin {

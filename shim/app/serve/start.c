@@ -177,7 +177,8 @@ static bool open_store(struct program *program, const struct seen *before)
 	e = sync_recovery_check_lost(config.data_dir, program->problem);
 	if (!e)
 		e = store_open(&config, &program->store, program->problem);
-	if (!e && !program->pair && store_loss(program->store)) /* a pair raises an incident */
+	/* A pair raises an incident instead. */
+	if (!e && !program->pair && store_loss(program->store) && !seen_is_released(before))
 		loss_note_add(config.data_dir, store_loss(program->store));
 	if (!e) {
 		controller_restart_if_needed(config.data_dir, program->store, before);

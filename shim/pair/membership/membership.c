@@ -8,6 +8,7 @@
 #include "shim/pair/witness/witness_token.h"
 #include "shim/store/files/data_files.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/seen.h"
 #include "shim/store/files/set_aside.h"
 
 #include <errno.h>
@@ -279,6 +280,8 @@ static enum err rename_database(const char *data_dir, bool is_dry_run, char *ret
 		e = pair_set_sync_aside(data_dir, problem);
 	if (!e && !is_dry_run)
 		e = set_aside_database(data_dir, path, problem);
+	if (!e && !is_dry_run)
+		seen_release(data_dir);
 	if (!e)
 		snprintf(ret_kept, PAIR_PROBLEM_BYTES, "%.500s", path);
 	return e;

@@ -103,6 +103,22 @@ void seen_set(struct seen *seen, uint64_t cluster_id, int64_t revision)
 		give_up(seen, errno);
 }
 
+void seen_release(const char *data_dir)
+{
+	struct seen seen = seen_read(data_dir);
+
+	if (!seen.revision)
+		return;
+	seen_open(&seen, data_dir);
+	seen_set(&seen, 0, seen.revision);
+	seen_close(&seen);
+}
+
+bool seen_is_released(const struct seen *seen)
+{
+	return seen->revision && !seen->cluster_id;
+}
+
 void seen_commit(struct seen *seen, int64_t revision, uint64_t folds, int64_t now_ns)
 {
 	if (revision == seen->newest)

@@ -17,6 +17,7 @@
 #ifndef SHIM_STORE_FILES_SEEN_H
 #define SHIM_STORE_FILES_SEEN_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define SEEN_NAME "kedge.seen"
@@ -34,6 +35,10 @@ struct seen {
 
 /* Reads the file without creating it, for a store that is not open.  The result has no file. */
 struct seen seen_read(const char *data_dir);
+/* Records that the database was set aside on purpose, by writing the cluster ID 0.  The next store
+ * still continues above the revision, but its start is no loss. */
+void seen_release(const char *data_dir);
+bool seen_is_released(const struct seen *seen);
 void seen_open(struct seen *seen, const char *data_dir);
 /* Writes it, if it says something else. */
 void seen_set(struct seen *seen, uint64_t cluster_id, int64_t revision);
