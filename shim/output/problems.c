@@ -47,7 +47,7 @@ static bool copy_texts(struct problems *problems, struct problem *problem)
 	if (problems->rescue && problem->remedy && problem->remedy != problems->rescue) {
 		snprintf(remedy, sizeof(remedy),
 			 "Do not stop or restart this server until you have followed the advice "
-			 "for its database file. %s",
+			 "of `kedge status` for its database file. %s",
 			 problem->remedy);
 		problem->remedy = remedy;
 	}

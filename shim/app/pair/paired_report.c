@@ -5,6 +5,7 @@
 #include "shim/app/pair/identity_sync.h"
 #include "shim/app/pair/paired.h"
 #include "shim/app/pair/paired_conditions.h"
+#include "shim/app/status/server_problems.h"
 #include "shim/base/clock.h"
 #include "shim/base/thresholds.h"
 #include "shim/output/problems.h"
@@ -198,13 +199,14 @@ static void put_conditions_as_text(const struct problems *problems, struct out *
 	out_end(out);
 }
 
-static void put_conditions(const struct program *program, const struct pair_status *status,
+static void put_conditions(struct program *program, const struct pair_status *status,
 			   enum out_form form, struct out *out)
 {
 	struct problems problems;
 	struct pair_reporting report = {.out = out, .problems = &problems};
 
 	problems_init(&problems, PROBLEMS_WITH_TEXTS);
+	problems.rescue = server_problems_rescue(program);
 	out_begin_list(out, "kept-files");
 	collect(program, status, &report);
 	out_end(out);
@@ -293,8 +295,8 @@ static void put_text_fields(struct out *out, const struct pair_status *status)
 		out_format(out, "witness", "%s, %s", status->witness, witness_state(status));
 }
 
-void paired_report(const struct program *program, const struct pair_status *status,
-		   enum out_form form, struct out *out)
+void paired_report(struct program *program, const struct pair_status *status, enum out_form form,
+		   struct out *out)
 {
 	if (form == OUT_JSON)
 		put_json_fields(out, status);
@@ -315,7 +317,7 @@ void paired_report(const struct program *program, const struct pair_status *stat
 	put_conditions(program, status, form, out);
 }
 
-void paired_report_summary(const struct program *program, enum out_form form, struct out *out)
+void paired_report_summary(struct program *program, enum out_form form, struct out *out)
 {
 	struct pair_status status;
 

@@ -12,10 +12,10 @@
 /* "leader", "follower" and so on. */
 const char *paired_role_name(enum pair_role role);
 /* The answer of `kedge pair status`. */
-void paired_report(const struct program *program, const struct pair_status *status,
-		   enum out_form form, struct out *out);
+void paired_report(struct program *program, const struct pair_status *status, enum out_form form,
+		   struct out *out);
 /* See program.report_pair. */
-void paired_report_summary(const struct program *program, enum out_form form, struct out *out);
+void paired_report_summary(struct program *program, enum out_form form, struct out *out);
 /* See program.add_pair_problems. */
 void paired_report_problems(const struct program *program, struct problems *problems);
 /* Writes the metric kedge_pair_condition. */

@@ -74,7 +74,7 @@ struct program {
 	struct divergence_merge *merge; /* NULL, too */
 	struct hub_witness *witness;	/* NULL: this server is no hub */
 	/* Adds "pair" to a status, and in JSON "pair-status" too.  NULL without a pair. */
-	void (*report_pair)(const struct program *program, enum out_form form, struct out *out);
+	void (*report_pair)(struct program *program, enum out_form form, struct out *out);
 	struct hub_promotion *promotion; /* NULL without a pair */
 	/* Adds the conditions of the pair.  NULL without a pair. */
 	void (*add_pair_problems)(const struct program *program, struct problems *problems);

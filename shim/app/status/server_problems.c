@@ -110,6 +110,13 @@ static const char *database_remedy(const struct program *program, const struct s
 	return NULL;
 }
 
+const char *server_problems_rescue(struct program *program)
+{
+	const struct self_report report = self_check_report(&program->self_check);
+
+	return database_remedy(program, &report);
+}
+
 static void add_files(const struct program *program, const struct self_report *report,
 		      struct problems *problems)
 {

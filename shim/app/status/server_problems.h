@@ -13,6 +13,8 @@
 
 /* Threads: the control socket's loop.  It may block on the disk. */
 void server_problems_collect(struct program *program, struct problems *problems);
+/* The remedy for a database file that is gone, or NULL if it is in place.  Threads: any. */
+const char *server_problems_rescue(struct program *program);
 /* This is self_check_sources.summarize.  The context is the program. */
 struct problem_list server_problems_summarize(void *context);
 /* Threads: any. */

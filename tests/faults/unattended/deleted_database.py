@@ -94,6 +94,7 @@ def all_files_replaced(site):
     shop.put(BEFORE)
     shop.must("snapshot", "save", site.directory / "backup.db")
     delete_database(shop, ("kedge.db", "kedge.db-wal", "kedge.db-shm"))
+    commands_refuse(site, shop)
     (site.directory / "backup.db").rename(shop.directory / "kedge.db")
     commands_refuse(site, shop)
     put_files_back(shop)
@@ -118,11 +119,30 @@ def with_another_problem(site):
                 0 <= text.find("Do not stop the server yet") < text.find("systemctl restart kedge"))
 
 
+def stopped_anyway(site, lost):
+    """The operator does not follow the advice, and later takes the files that the server has saved."""
+    hub, shop = hub_and_site(site)
+    delete_database(shop, lost.split(","))
+    shop.stop()
+    shop.delete_database()
+    for path in (shop.directory / "kedge.db.former-1").iterdir():
+        path.rename(shop.directory / path.name)
+    shop.start()
+    require("the site has all keys", {BEFORE, AFTER, LOCAL} <= shop.keys())
+    becomes_healthy(hub, shop)
+    shop.stop()
+    require("an ordinary stop saves nothing", not (shop.directory / "kedge.db.former-2").exists())
+
+
 def leader_whose_follower_is_lost(site):
     leader, follower = site.create(witness=True)
     follower.stop()
     leader.becomes("leads alone")
     delete_database(leader)
+    advice = [condition["do"] for condition in leader.status()["conditions"]]
+    require(f"the pair's advice has the warning: {advice}", advice[0].startswith("Do not stop or restart"))
+    require("a replacement, which restarts the server, is refused",
+            "database file is gone" in leader.command("pair", "replace").stderr)
     put_files_back(leader)
     leader.becomes("leads alone")
     require("the leader serves all keys", {"old", BEFORE, AFTER, LOCAL} <= leader.keys())
@@ -146,5 +166,6 @@ def leader_whose_follower_returns(site):
 
 SCENARIOS = """in_an_outage:site in_an_outage:hub in_an_outage:site:kedge.db,kedge.db-wal,kedge.db-shm
     replaced replaced:moved all_files_replaced with_another_problem
+    stopped_anyway:kedge.db stopped_anyway:kedge.db,kedge.db-wal,kedge.db-shm
     leader_whose_follower_is_lost leader_whose_follower_returns""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
