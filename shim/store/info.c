@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* info.c - leases as clients ask for them, identity, figures. */
 #include "shim/store/internal.h"
+#include "shim/store/replica.h"
 #include "shim/store/write/deferred.h"
 
 void store_lead(struct store *store)
@@ -108,6 +109,11 @@ enum err store_lease_list(struct store *store, struct arena *arena, int64_t **re
 struct store_identity store_identity(const struct store *store)
 {
 	return store->identity;
+}
+
+bool store_is_in_place(const struct store *store)
+{
+	return place_holds(&store->place, store->db_path);
 }
 
 const char *store_loss(const struct store *store)

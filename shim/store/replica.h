@@ -60,5 +60,8 @@ void store_follow(struct store *store);
 /* The writer accepts no group while it defragments.  Any thread may call this; it does not
  * block. */
 bool store_is_defragmenting(const struct store *store);
+/* Whether the next start would open the database that the store has open.  It may block on the
+ * disk. */
+bool store_is_in_place(const struct store *store);
 
 #endif

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/pair/pair_set.h"
 
-#include "shim/app/status/server_problems.h"
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
 #include "shim/pair/membership/membership.h"
@@ -135,13 +134,6 @@ void pair_set_answer(struct program *program, const struct control_request *requ
 	problem = prepare(request, call);
 	if (problem) {
 		answer_error(&request->to, EXIT_USAGE, problem);
-		free_call(call);
-		return;
-	}
-	if (!strcmp(request->type->name, "pair replace") && server_problems_rescue(program)) {
-		answer_error(&request->to, EXIT_FAILED,
-			     "cannot replace the other member: that restarts this server, whose "
-			     "database file is gone. First follow the advice of `kedge status`");
 		free_call(call);
 		return;
 	}

@@ -7,6 +7,7 @@
 #include "shim/base/list.h"
 #include "shim/pair/membership/membership.h"
 #include "shim/pair/transport/dial.h"
+#include "shim/store/replica.h"
 
 #include <string.h>
 
@@ -30,6 +31,9 @@ static const char *find_obstacle(struct reconfigure *change, bool has_address)
 		return CANNOT
 			"it is still connected, or this member is not the leader. Stop the old"
 			" member, then run this command at the remaining one";
+	if (!store_is_in_place(change->core->store))
+		return CANNOT "that restarts this server, whose database file is gone. First follow"
+			      " the advice of `kedge status`";
 	if (!has_address)
 		return CANNOT
 			"this member has no address that a new member could connect to. Repeat"

@@ -141,8 +141,9 @@ def leader_whose_follower_is_lost(site):
     delete_database(leader)
     advice = [condition["do"] for condition in leader.status()["conditions"]]
     require(f"the pair's advice has the warning: {advice}", advice[0].startswith("Do not stop or restart"))
-    require("a replacement, which restarts the server, is refused",
-            "database file is gone" in leader.command("pair", "replace").stderr)
+    for flags in ["--dry-run"], []:
+        require("a replacement, which restarts the server, is refused",
+                "database file is gone" in leader.command("pair", "replace", *flags).stderr)
     put_files_back(leader)
     leader.becomes("leads alone")
     require("the leader serves all keys", {"old", BEFORE, AFTER, LOCAL} <= leader.keys())
