@@ -181,7 +181,8 @@ enum err store_check(const char *data_dir, struct check_report *report,
 	problem[0] = 0;
 	if (!db_path)
 		return problem_say(problem, fault(ERR_NOMEM, "path"), "out of memory");
-	e = wal_check_owner(db_path, problem);
+	/* The server must not open and close its own file, because that releases SQLite's locks. */
+	e = report->should_stop ? ERR_OK : wal_check_owner(db_path, problem);
 	if (!e && access(db_path, R_OK | W_OK))
 		e = problem_say(
 			problem, ERR_STORAGE,

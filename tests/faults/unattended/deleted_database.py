@@ -5,11 +5,13 @@
 Each scenario follows the remedy of `kedge status`, or the steps of docs/how-to/repair-data.md that it names. No
 acknowledged write may be lost, and the server must stay the same site, hub or member.
 """
+import contextlib
+import fcntl
 import sys
 
 from lib import put_files_back
 from checks import eventually, require
-from machines import PREFIX, TWIN, becomes_healthy, encode, hub_and_site, run_all, status, values
+from machines import PREFIX, TWIN, becomes_healthy, encode, hub_and_site, metric, run_all, single, status, values
 
 BEFORE, AFTER = PREFIX + "before", PREFIX + "after"
 LOCAL = "/local"  # does not replicate
@@ -102,6 +104,16 @@ def all_files_replaced(site):
     require("the site has all keys", {BEFORE, AFTER, LOCAL} <= shop.keys())
 
 
+def keeps_its_lock(site):
+    """Commands tell by this lock whether the server has the file open, so its own check must not release it."""
+    server = single(site)
+    server.put(BEFORE)
+    eventually("the server has checked itself", lambda: metric(server, "kedge_verified_timestamp_seconds"))
+    with (server.directory / "kedge.db").open("r+b") as file, contextlib.suppress(BlockingIOError, PermissionError):
+        fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        require("the database is still locked", False)
+
+
 def with_another_problem(site):
     """The remedy for the hub's certificate is a restart, which has to wait for the rescue."""
     hub, _ = hub_and_site(site)
@@ -166,7 +178,7 @@ def leader_whose_follower_returns(site):
 
 
 SCENARIOS = """in_an_outage:site in_an_outage:hub in_an_outage:site:kedge.db,kedge.db-wal,kedge.db-shm
-    replaced replaced:moved all_files_replaced with_another_problem
+    replaced replaced:moved all_files_replaced keeps_its_lock with_another_problem
     stopped_anyway:kedge.db stopped_anyway:kedge.db,kedge.db-wal,kedge.db-shm
     leader_whose_follower_is_lost leader_whose_follower_returns""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
