@@ -40,17 +40,8 @@ static bool copy_text(struct problems *problems, const char **text)
 
 static bool copy_texts(struct problems *problems, struct problem *problem)
 {
-	char remedy[PROBLEM_CAUSE_BYTES];
-
 	if (problems->detail == PROBLEMS_NAMES_ONLY)
 		problem->cause = problem->remedy = problem->machine = problem->subject = NULL;
-	if (problems->rescue && problem->remedy && problem->remedy != problems->rescue) {
-		snprintf(remedy, sizeof(remedy),
-			 "Do not stop or restart this server until you have followed the advice "
-			 "of `kedge status` for its database file. %s",
-			 problem->remedy);
-		problem->remedy = remedy;
-	}
 	return copy_text(problems, &problem->name) && copy_text(problems, &problem->cause) &&
 	       copy_text(problems, &problem->remedy) && copy_text(problems, &problem->machine) &&
 	       copy_text(problems, &problem->subject);
@@ -59,8 +50,16 @@ static bool copy_texts(struct problems *problems, struct problem *problem)
 void problems_add(struct problems *problems, const struct problem *problem)
 {
 	struct problem copy = *problem;
+	char remedy[PROBLEM_CAUSE_BYTES];
 	size_t at = problems->count;
 
+	if (problems->rescue && problem->remedy && problem->remedy != problems->rescue) {
+		snprintf(remedy, sizeof(remedy),
+			 "Do not stop or restart this server until you have followed the advice "
+			 "of `kedge status` for its database file. %s",
+			 problem->remedy);
+		copy.remedy = remedy;
+	}
 	if (copy.severity < problems->worst)
 		problems->worst = copy.severity;
 	if (!copy_texts(problems, &copy) ||
