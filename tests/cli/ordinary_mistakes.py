@@ -36,7 +36,8 @@ def join_on_hub(site):
 
 def leave(site):
     hub, shop = hub_and_site(site)
-    for name in "stays", "goes":
+    # The hub may not have acknowledged the last write when the site stops, and its deletion would then be undone.
+    for name in "goes", "stays":
         replicate(shop, hub, name)
     refuses(shop, "a server is using", "leave")
     shop.stop()
