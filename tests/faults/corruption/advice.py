@@ -57,7 +57,16 @@ class Operator:
             if done.returncode == 0 and command != "kedge check" and "--dry-run" not in command:
                 self.commands.append(command)
                 return True
-        return False
+        return "does not get in sync" in text and self.rescue(member)
+
+    def rescue(self, member):
+        """The manual's steps for a deleted database file, which a leader cannot copy to a corrupt follower."""
+        member.stop()
+        member.delete_database()
+        for path in max(member.directory.glob("kedge.db.former-*")).iterdir():
+            path.rename(member.directory / path.name)
+        self.commands.append("the rescue of a deleted database")
+        return True
 
     def execute(self, member, command, stops_peer):
         """Returns None if the operator has nothing to put in the place of a placeholder."""
