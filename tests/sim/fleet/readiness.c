@@ -28,10 +28,15 @@ static void examine(const struct sim_site *site, int placement)
 	if (receipt.delivered_generation != record->receipt.delivered_generation ||
 	    receipt.delivered_ms != record->receipt.delivered_ms) {
 		bool was_ready = was_ready_before_rebase(site, record, &receipt);
+		int relapses = was_ready ? record->relapses : 0;
 
-		*record = (struct readiness){.changed_ms = world.now_ms,
-					     .was_ready = was_ready,
-					     .relapses = was_ready ? record->relapses : 0};
+		/* After a restore of the hub, the site sends back a receipt that has relapses.  A
+		 * new delivery differs from it in that the site has not answered yet. */
+		if (receipt.observed >= receipt.delivered_generation &&
+		    receipt.notes.stability.relapses > relapses)
+			relapses = (int)receipt.notes.stability.relapses;
+		*record = (struct readiness){
+			.changed_ms = world.now_ms, .was_ready = was_ready, .relapses = relapses};
 	}
 	if (receipt.revision[0] && !receipt.applying[0] &&
 	    receipt.observed >= receipt.delivered_generation)

@@ -34,6 +34,8 @@ for seed in 52000295 52000344 68000321; do simulate --seed $seed --runs 1; done
 # A site that is removed and added again, an answer just before a disconnection, an edit during a held deletion, a
 # restored receipt with relapses, a restored Node, and a restored site that answers an old receipt.
 for seed in 73000931 84000104 84000107 84000224 84000565 89300796; do simulate --seed $seed --runs 1; done
+# A receipt with relapses that the site sends back to a restored hub.
+simulate --seed 64667990 --runs 1
 simulate --find-mistakes --runs 100
 if [[ $(FLEET_ASSERTS=1 "$program" --mistake no-cas --seed 1 --runs 4 2>&1) == *Assertion* ]]; then
 	passed=$((passed + 1))
