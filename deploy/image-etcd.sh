@@ -22,7 +22,7 @@ for name in awk basename cat chmod chown cp cut date dirname env false find grep
 	printf ps rm sed sh sleep sort tail test touch tr true uname wc wget xargs; do
 	ln -s busybox "$work/more/bin/$name"
 done
-PATH=$(tests/lib/go.sh 1.26):$PATH
+PATH=$(tests/lib/go.sh):$PATH
 (cd tests/kube/modules/etcd && CGO_ENABLED=0 GOWORK=off GOARCH=$arch GOFLAGS="-mod=readonly -trimpath -buildvcs=false" \
 	go build -ldflags '-s -w' -o "$work/more/usr/local/bin/etcdctl" go.etcd.io/etcd/etcdctl/v3)
 deploy/image.py "$out/kedge" "$arch" "$version" "$out/kedge-image-etcd.tar" "$work/more"

@@ -42,7 +42,7 @@ build_kube() {
 	local bin=$1 name locked=$here/modules/kube-$version packages=()
 	# shellcheck disable=SC2086
 	all_there "$bin" $programs && return 0
-	need_go_for_kube "$version"
+	need_go
 	lock_cache "$bin"
 	if [ ! -f "$locked/go.sum" ]; then
 		say "no locked modules for Kubernetes $version: resolving them now"

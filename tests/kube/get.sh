@@ -12,7 +12,7 @@ kedge=$(realpath "${1:-$here/../../build/kedge}")
 export KUBE_BIN KWOK_BIN=${KWOK_BIN:-$KUBE_BIN}
 need_tool jq jq
 version=$("$KUBE_BIN/kube-apiserver" --version | awk '{ print $2 }')
-need_go_for_kube "$version"
+need_go
 go_env readonly
 modules=$here/modules/kube-$version
 module() { (cd "$modules" && go mod download -json "$1" | jq -ern 'input | .Dir'); }

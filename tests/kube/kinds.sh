@@ -12,7 +12,7 @@ kedge=$here/../../build/kedge
 [ "${1:-}" != --kedge ] || kedge=$2
 need_tool jq jq
 version=$(printf '%s\n' "$KUBE_PINNED" "$KUBE_VERSION" | sort -V | tail -n 1)
-need_go_for_kube "$version"
+need_go
 go_env readonly
 newest=$here/modules/kube-$version
 cd "$newest" 2>/dev/null || skip "Kubernetes $version has no locked modules"

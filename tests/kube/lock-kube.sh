@@ -20,7 +20,7 @@ case $version in
 v1.[0-9]*.[0-9]*) ;;
 *) die "'$version' is not a Kubernetes version like $KUBE_PINNED" ;;
 esac
-need_go_for_kube "$version"
+need_go
 go_env mod
 mkdir -p "$dir"
 cd "$dir"

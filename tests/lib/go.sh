@@ -1,11 +1,11 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# go.sh NEEDED : prints the folder of a Go that is NEEDED (1.26) or newer. Is the one in PATH older, it fetches a
-# newer one as a module, by the user's own settings (GOPROXY and the like), into its module cache.
-# Go does so by itself from 1.21 on, unless it is told not to; Debian 12 has 1.19.
+# Prints the directory of a Go that is new enough for the tests. If the Go in PATH is too old, this script downloads a
+# newer one into the module cache, with the user's settings, such as GOPROXY. Go can do that itself since 1.21, but
+# Debian 12 has 1.19.
 set -eu
-needed=$1
-fetched=go$needed.5
+needed=1.27
+fetched=go$needed.3
 
 go=$(command -v go) || {
 	echo "Go is not installed; try: apt-get install golang-go" >&2

@@ -6,12 +6,10 @@
 # and nothing was learned about the store.
 
 SKIPPED=77
-GO_NEEDED=1.26
 # The only pin of Kubernetes. tests/kube/README.md has the checklist for a new version.
 KUBE_PINNED=v1.37.2
 # shellcheck disable=SC2034 # The scripts that source this file use it.
 KUBE_VERSION=${KUBE:-$KUBE_PINNED}
-GO_FOR_NEWER_KUBE=go1.27.3
 TESTS_FOLDER=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 
 say() {
@@ -39,15 +37,9 @@ cache_root() {
 # Puts a Go that is new enough first in PATH.
 need_go() {
 	local bin
-	bin=$("$TESTS_FOLDER/go.sh" "$GO_NEEDED") ||
-		skip "there is no Go $GO_NEEDED here to build the programs this test runs, and none can be fetched"
+	bin=$("$TESTS_FOLDER/go.sh") ||
+		skip "this test needs a newer Go to build its programs, and none can be fetched"
 	PATH=$bin:$PATH
-}
-
-# need_go_for_kube VERSION: a minor version after the pinned one needs a newer toolchain, which Go fetches itself.
-need_go_for_kube() {
-	need_go
-	[ "$(cut -d . -f 2 <<<"$1")" -le "$(cut -d . -f 2 <<<"$KUBE_PINNED")" ] || export GOTOOLCHAIN=$GO_FOR_NEWER_KUBE
 }
 
 # go_env readonly|mod: every build is static and without machine paths; with readonly, it may not

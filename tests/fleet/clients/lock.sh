@@ -33,7 +33,7 @@ shared+=" $(sed -n 's#^go.opentelemetry.io/otel/sdk@#go.opentelemetry.io/otel/sd
 go_env mod
 cd "$here"
 rm -f go.sum
-printf 'module example.invalid/kedge-test-clients\n\ngo 1.26.0\n' >go.mod
+printf 'module example.invalid/kedge-test-clients\n\ngo 1.27.0\n' >go.mod
 go mod edit -require "$helm@$1" -require "$flux@$2"
 # Go ignores the replace directives of a dependency, and Flux needs this one for BLAKE3.
 digest=$(grep -o 'github.com/opencontainers/go-digest v[^ ]*-[^ ]*$' "$(cd / && go list -m -f '{{.GoMod}}' "$flux@$2")")

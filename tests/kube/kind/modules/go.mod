@@ -1,5 +1,5 @@
 module example.invalid/kedge-test-kind
 
-go 1.26.0
+go 1.27.0
 
 require sigs.k8s.io/kind v0.33.0

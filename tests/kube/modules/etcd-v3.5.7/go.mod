@@ -1,5 +1,5 @@
 module example.invalid/kedge-test-etcd-v3.5.7
 
-go 1.26.0
+go 1.27.0
 
 require go.etcd.io/etcd/server/v3 v3.5.7
