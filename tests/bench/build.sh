@@ -8,7 +8,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
 . "$here/../lib/lib.sh"
 
-kine_version=v0.16.4
+kine_version=v0.18.0
 
 # kine's SQLite driver is C: unlike all other programs here it is built with cgo.
 build_kine() {

@@ -1,6 +1,6 @@
 module kedge/tests/etcd/certificates
 
-go 1.26.0
+go 1.27.0
 
 // Keys of 1024 bits are made here to be shown to servers.
 godebug rsa1024min=0
