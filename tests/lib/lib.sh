@@ -7,7 +7,7 @@
 
 SKIPPED=77
 # The only pin of Kubernetes. tests/kube/README.md has the checklist for a new version.
-KUBE_PINNED=v1.37.2
+KUBE_PINNED=v1.37.3
 # shellcheck disable=SC2034 # The scripts that source this file use it.
 KUBE_VERSION=${KUBE:-$KUBE_PINNED}
 TESTS_FOLDER=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)

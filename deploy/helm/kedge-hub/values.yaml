@@ -12,9 +12,9 @@ image:
 
 toolImages:
   # It must have the minor version of your sites or one of the next three.
-  kubeApiserver: registry.k8s.io/kube-apiserver:v1.37.2
+  kubeApiserver: registry.k8s.io/kube-apiserver:v1.37.3
   # Only needed with etcd.
-  kubectl: registry.k8s.io/kubectl:v1.37.2
+  kubectl: registry.k8s.io/kubectl:v1.37.3
   # Its /bin/busybox must be linked statically, because it runs in the other images.
   busybox: docker.io/library/busybox:1.37.0-uclibc
 

@@ -12,7 +12,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/lib.sh
 . "$here/../../lib/lib.sh"
 
-[ $# = 2 ] || die "usage: lock.sh HELM_VERSION FLUX_VERSION, for example: lock.sh v4.3.2 v1.9.6"
+[ $# = 2 ] || die "usage: lock.sh HELM_VERSION FLUX_VERSION, for example: lock.sh v4.3.3 v1.10.3"
 kube=$here/../../kube/modules/kube-$KUBE_PINNED
 helm=helm.sh/helm/v4
 flux=github.com/fluxcd/kustomize-controller
@@ -27,9 +27,8 @@ newer_versions() { # MODULE@VERSION GRAPH
 
 need_go
 go_env readonly
-shared=$(cd "$kube" && modules_of k8s.io/kubernetes/cmd/{kube-apiserver,kubectl})
-# Kubernetes does not use this part of OpenTelemetry, but all parts must have one version.
-shared+=" $(sed -n 's#^go.opentelemetry.io/otel/sdk@#go.opentelemetry.io/otel/sdk/metric@#p' <<<"$shared")"
+# Flux needs a newer OpenTelemetry than Kubernetes, so those modules are not pinned.
+shared=$(cd "$kube" && modules_of k8s.io/kubernetes/cmd/{kube-apiserver,kubectl} | grep -v '^go.opentelemetry.io/')
 go_env mod
 cd "$here"
 rm -f go.sum
@@ -38,18 +37,22 @@ go mod edit -require "$helm@$1" -require "$flux@$2"
 # Go ignores the replace directives of a dependency, and Flux needs this one for BLAKE3.
 digest=$(grep -o 'github.com/opencontainers/go-digest v[^ ]*-[^ ]*$' "$(cd / && go list -m -f '{{.GoMod}}' "$flux@$2")")
 go mod edit -replace "${digest% *}=${digest/ /@}"
-used=$(modules_of "$helm/cmd/helm" "$flux")
-graph=$(go mod graph)
-edits=() excluded=
-for pin in $shared; do
-	module=${pin%@*}
-	grep -q "^$module@" <<<"$used" || continue
-	edits+=(-require "$pin")
-	[ "${pin#*@}" != v0.0.0 ] || edits+=(-replace "$module=$module@$(sed -n "s#^\t$module => .* ##p" "$kube/go.mod")")
-	excluded+=$(newer_versions "$pin" "$graph")$'\n'
+# The pinned modules add versions to the graph, which the second pass excludes.
+for _ in 1 2; do
+	used=$(modules_of "$helm/cmd/helm" "$flux")
+	graph=$(go mod graph)
+	edits=() excluded=
+	for pin in $shared; do
+		module=${pin%@*}
+		grep -q "^$module@" <<<"$used" || continue
+		edits+=(-require "$pin")
+		[ "${pin#*@}" != v0.0.0 ] ||
+			edits+=(-replace "$module=$module@$(sed -n "s#^\t$module => .* ##p" "$kube/go.mod")")
+		excluded+=$(newer_versions "$pin" "$graph")$'\n'
+	done
+	printf '\nexclude (\n%s\n)\n' "$(sed -n 's/@/ /p' <<<"$excluded")" >>go.mod
+	go mod edit "${edits[@]}"
 done
-printf '\nexclude (\n%s\n)\n' "$(sed -n 's/@/ /p' <<<"$excluded")" >>go.mod
-go mod edit "${edits[@]}"
 rm go.sum
 used=$(modules_of "$helm/cmd/helm" "$flux")
 for pin in $shared; do
