@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"sort"
+	"slices"
 	"time"
 )
 
@@ -15,7 +15,7 @@ func tellDelays(delays []time.Duration, made int, seconds int) error {
 	if len(delays) == 0 {
 		return fmt.Errorf("nothing was answered in time")
 	}
-	sort.Slice(delays, func(i, j int) bool { return delays[i] < delays[j] })
+	slices.Sort(delays)
 	at := func(share float64) float64 {
 		return float64(delays[int(share*float64(len(delays)-1))].Nanoseconds()) / 1000
 	}

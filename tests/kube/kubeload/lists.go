@@ -32,7 +32,7 @@ func runLists(o options) error {
 		return err
 	}
 	folder := "/api/v1/namespaces/" + listsNamespace
-	for i := 0; i < listsObjects; i++ {
+	for i := range listsObjects {
 		if err := create(folder+"/configmaps", configMap{Metadata: meta{Name: fmt.Sprintf("c%d", i)}}); err != nil {
 			return err
 		}

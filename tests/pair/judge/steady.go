@@ -237,9 +237,7 @@ func sameEvents(p *pair) error {
 	errs := make(chan error, 6)
 	for i := range 6 {
 		c := p.boxes[i%2].client()
-		writers.Add(1)
-		go func() {
-			defer writers.Done()
+		writers.Go(func() {
 			for n := range 80 {
 				if _, err := ownWrite(c, fmt.Sprint("seen/", (i+n)%5), n); err != nil {
 					errs <- err
@@ -247,7 +245,7 @@ func sameEvents(p *pair) error {
 				}
 			}
 			errs <- nil
-		}()
+		})
 	}
 	if err := firstOf(errs, 6); err != nil {
 		return err
