@@ -12,6 +12,7 @@
 #include "shim/base/version.h"
 #include "shim/output/yaml_print.h"
 #include "shim/pair/pair.h"
+#include "shim/snapshot/check.h"
 #include "sync/enrol/shared_list.h"
 
 #include <string.h>
@@ -302,8 +303,18 @@ static int ask_as(const struct invocation *call, const char *flag, const char *r
 	return ask_server(&renamed);
 }
 
+/* The member whose key is revoked may have the only intact copy, and the server may not have
+ * noticed its own corruption yet.  The server reports every other obstacle. */
 int pair_replace_run(const struct invocation *call)
 {
+	char problem[STORE_PROBLEM_BYTES];
+
+	if (store_check(call->location.data_dir, &(struct check_report){0}, problem) == ERR_DAMAGED)
+		return verb_cannot(
+			"this member's database is corrupt, and the other member may have"
+			" the only intact copy. Start that member if you can. Otherwise"
+			" run `kedge check`, and repair the data first",
+			"replace the other member");
 	return ask_as(call, "--dry-run", "pair replace-preview");
 }
 

@@ -133,8 +133,10 @@ const struct command pair_commands[] = {
 	{
 		.name = "pair replace",
 		.summary = "Print a token for a machine that replaces the lost member",
-		.details = "Run this command on the remaining member, then `kedge pair join` on the"
-			   " new machine. The old member can no longer connect.",
+		.details =
+			"Run this command on the remaining member, then `kedge pair join` on the"
+			" new machine. The old member can no longer connect, so the command first"
+			" checks that this member's database is intact.",
 		.examples = "kedge pair replace",
 		.flags = FLAGS(FLAG("--address", "IP:PORT[,IP:PORT]",
 				    "Where the new member reaches this one. Required if this member"

@@ -161,6 +161,23 @@ def corrupt_at_start(site):
     is_repaired(site, b, ledger)
 
 
+def corrupt_leader_replaces_nobody(site):
+    """The replacement would revoke the key of the member that has the only intact copy."""
+    a, b, ledger = create(site, witness=True)
+    b.stop()
+    a.becomes("leads alone")
+    corrupt(a)
+    a.start()
+    a.becomes("leads alone")
+    for flags in ["--dry-run"], []:
+        done = a.command("pair", "replace", *flags)
+        require(f"the replacement is refused: {done}", done.returncode and "only intact copy" in done.stderr)
+    b.start()
+    eventually("the database is repaired", lambda: a.command("check").returncode == 0)
+    for member in site.in_sync():
+        ledger.check(member)
+
+
 def site_repairs_itself(site):
     hub = start_hub(site)
     a, b, ledger = create(site, witness=True, hub=hub)
@@ -758,7 +775,7 @@ SCENARIOS = """member_repairs_itself:leader:witness site_repairs_itself single_s
     export_keeps_the_target rotation_ignores_the_clock first_pages_are_lost:3
     site_loses_both_databases:unattended key_is_given_up_while_the_peer_runs:leader:stays
     repair_points_to_the_peer:key repair_points_to_the_peer:value both_lose_writes:cut-2:cut-1
-    both_lose_writes:rollback-2:rollback-1 site_loses_writes:cut-1:cut-1""".split()
+    both_lose_writes:rollback-2:rollback-1 site_loses_writes:cut-1:cut-1 corrupt_leader_replaces_nobody""".split()
 LONG = """no_copy_is_intact:value:stop alone_with_a_lost_value member_repairs_itself:follower:witness
     member_repairs_itself:leader:none both_corrupt:value only_copy_is_corrupt:acknowledge peer_has_an_old_release
     running_leader_loses_its_wal hub_is_a_pair promoted_member_overwrites_a_lost_value first_pages_are_lost:0
