@@ -10,6 +10,7 @@
 #include "shim/base/thresholds.h"
 #include "shim/output/problems.h"
 #include "shim/pair/transport/addresses.h"
+#include "shim/repair/install.h"
 #include "shim/store/files/set_aside.h"
 #include "shim/store/replica.h"
 
@@ -113,6 +114,7 @@ struct pair_reporting {
 	struct pair_view view;
 	struct out *out; /* for the list of kept files; may be NULL */
 	struct problems *problems;
+	int former;			  /* N of the newest kedge.db.former-N; 0: there is none */
 	char first[CONDITION_TEXT_BYTES]; /* the condition that explains the role */
 };
 
@@ -147,7 +149,18 @@ static void add_condition(void *context, const struct pair_condition *condition)
 	const struct condition_kind *kind = &condition_kinds[condition->id];
 	struct problem problem = problem_of(kind->problem, condition->remedy);
 	struct pair_reporting *report = context;
+	char remedy[CONDITION_TEXT_BYTES + 256];
 
+	/* A server saves a deleted database there when it stops. */
+	if (report->former &&
+	    (condition->id == CONDITION_STALE || condition->id == CONDITION_WRITES_MISSING)) {
+		snprintf(remedy, sizeof(remedy),
+			 "First check whether `" STORE_DB_NAME "." INSTALL_FORMER_KIND "-%d` in the"
+			 " data directory is the lost database. The manual's how-to/repair-data.md"
+			 " says how to use it. %s",
+			 report->former, condition->remedy);
+		problem.remedy = remedy;
+	}
 	problem.condition = kind->name;
 	problem.cause = condition->cause;
 	problem.is_cause = condition->id == CONDITION_ADDRESS_MISSING;
@@ -165,6 +178,7 @@ static void collect(const struct program *program, const struct pair_status *sta
 {
 	view_init(&report->view, program, status);
 	report->view.corrupt_count = set_aside_usage(program->config.data_dir, REPAIR_KIND).count;
+	report->former = set_aside_usage(program->config.data_dir, INSTALL_FORMER_KIND).newest;
 	kept_files_list(program->config.data_dir, put_kept_file, report);
 	pair_conditions(&report->view, add_condition, report);
 }

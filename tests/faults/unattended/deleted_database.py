@@ -161,6 +161,30 @@ def leader_whose_follower_is_lost(site):
     require("the leader serves all keys", {"old", BEFORE, AFTER, LOCAL} <= leader.keys())
 
 
+def leader_is_restarted_anyway(site):
+    """Both starting the follower and a promotion would drop writes that the saved database has."""
+    leader, follower = site.create(witness=True)
+    follower.stop()
+    leader.becomes("leads alone")
+    delete_database(leader)
+    leader.stop()
+    leader.start()
+    eventually("the advice begins with the saved database",
+               lambda: any(condition["do"].startswith("First check whether `kedge.db.former-1`")
+                           for condition in leader.status().get("conditions", [])))
+    leader.stop()
+    for path in leader.directory.glob("kedge.db-*"):
+        path.unlink()
+    for path in (leader.directory / "kedge.db.former-1").iterdir():
+        path.rename(leader.directory / path.name)
+    leader.start()
+    eventually("the member leads", lambda: not leader.command("pair", "promote", "--force").returncode
+               or leader.role() == "leads alone")
+    follower.start()
+    site.in_sync()
+    site.serves("old", BEFORE, AFTER, LOCAL)
+
+
 def leader_whose_follower_returns(site):
     leader, follower = site.create(witness=True)
     follower.stop()
@@ -180,5 +204,5 @@ def leader_whose_follower_returns(site):
 SCENARIOS = """in_an_outage:site in_an_outage:hub in_an_outage:site:kedge.db,kedge.db-wal,kedge.db-shm
     replaced replaced:moved all_files_replaced keeps_its_lock with_another_problem
     stopped_anyway:kedge.db stopped_anyway:kedge.db,kedge.db-wal,kedge.db-shm
-    leader_whose_follower_is_lost leader_whose_follower_returns""".split()
+    leader_whose_follower_is_lost leader_is_restarted_anyway leader_whose_follower_returns""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
