@@ -17,6 +17,9 @@ OWN = re.compile(
 # Their order means nothing, and an answer may have its length or end in chunks.
 FREE = ("date:", "content-length:", "transfer-encoding:")
 
+# Depending on a hash of the etcd program, protobuf puts a space after commas, and a no-break space after "proto:".
+STRING_OR_SPACE = re.compile(r'("(?:[^"\\]|\\.)*")|(?<=,) ')
+
 
 def ask(url: str, path: str, patience: str, body: str) -> str:
     """Status, headers and body of one answer."""
@@ -30,6 +33,8 @@ def ask(url: str, path: str, patience: str, body: str) -> str:
     kept = sorted(header for header in headers if not header.lower().startswith(FREE))
     # etcd's gateway, a client itself, may hear of its deadline from the server first.
     rest = rest.replace("stream terminated by RST_STREAM with error code: CANCEL", "context deadline exceeded")
+    if rest.startswith("{"):
+        rest = STRING_OR_SPACE.sub(r"\1", rest).replace("proto:\u00a0", "proto: ")
     return OWN.sub(r'"\1":_', "\n".join([status, *kept, rest]))
 
 

@@ -43,7 +43,8 @@ func failure(err error) string {
 	if s.Code() == codes.Unavailable {
 		return "Unavailable" // the text is the client's, about how the connection ended
 	}
-	return fmt.Sprintf("%v %q", s.Code(), s.Message())
+	// protobuf chooses between these two spaces by a hash of the etcd program.
+	return fmt.Sprintf("%v %q", s.Code(), strings.ReplaceAll(s.Message(), "proto:\u00a0", "proto: "))
 }
 
 func (t *story) ask(name, method string, request message) *asked {

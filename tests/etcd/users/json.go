@@ -5,6 +5,7 @@ package main
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -24,7 +25,7 @@ import (
 // What two servers cannot have in common.
 var own = regexp.MustCompile(`"(cluster_id|member_id|raft_term|token)":"[^"]*"`)
 
-// post asks the gateway, and says what came: status and body.
+// post sends a request to the gateway, and returns the status and the body, without JSON's optional whitespace.
 func (t *story) post(as, path string, body []byte) (int, []byte) {
 	request, err := http.NewRequest(http.MethodPost, t.URL()+path, bytes.NewReader(body))
 	must(err)
@@ -39,6 +40,10 @@ func (t *story) post(as, path string, body []byte) (int, []byte) {
 	defer answer.Body.Close()
 	said, err := io.ReadAll(answer.Body)
 	must(err)
+	// protojson puts a space after commas in some builds of etcd, depending on a hash of the program.
+	if compact := new(bytes.Buffer); json.Compact(compact, said) == nil {
+		said = compact.Bytes()
+	}
 	return answer.StatusCode, said
 }
 
