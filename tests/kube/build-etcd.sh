@@ -19,6 +19,8 @@ need_go
 lock_cache "$bin"
 if [ ! -x "$bin/etcd" ] || [ ! -x "$bin/etcdctl" ]; then
 	go_env readonly
+	# This release of etcd is built with Go 1.26, whose JSON errors its gateway returns. Go 1.27 has reworded them.
+	export GOEXPERIMENT=nojsonv2
 	cd "$here/modules/etcd"
 	say "fetching etcd $version"
 	go_fetch go.etcd.io/etcd/server/v3 go.etcd.io/etcd/etcdctl/v3
