@@ -29,15 +29,24 @@ def touch_pods(api, application, objects):
             api.patch("Pod", key[1].removeprefix("data-"), [404], metadata={"annotations": {"at": str(time.time())}})
 
 
+def is_abandoned(application, key, found, objects):
+    """Whether no controller will remove a claim of a StatefulSet that was deleted or scaled down."""
+    if application.root not in objects:
+        return application.root not in application.objects and not owners(found)
+    pod = key[1].removeprefix("data-")
+    return (application.retention["whenScaled"] == "Delete" and ("Pod", pod) not in objects
+            and int(pod.rpartition("-")[2]) >= objects[application.root]["spec"]["replicas"]
+            and owners(found) in ([], [application.root]))
+
+
 def remove_surplus_claims(api, application, objects):
-    """A controller that has not yet seen the deletion of its StatefulSet can create new claims without an owner."""
-    if application.root in application.objects or application.root in objects:
-        return
+    """A controller that sees a claim disappear before the change of its StatefulSet creates a new, empty one.
+    docs/reference/limits.md states this limit."""
     for key, found in objects.items():
         if key[0] != CLAIM or not key[1].startswith(f"data-{application.name}-") or key in application.objects:
             continue
         is_new = found["metadata"]["uid"] not in application.deleted and not found["spec"].get("volumeName")
-        if is_new and not owners(found) and "deletionTimestamp" not in found["metadata"]:
+        if is_new and "deletionTimestamp" not in found["metadata"] and is_abandoned(application, key, found, objects):
             print(f"note: removing the empty surplus claim {key[1]}", flush=True)
             api.delete(*key)
 
