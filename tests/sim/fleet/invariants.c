@@ -266,6 +266,19 @@ static bool must_be_pruned(const struct site_history *history, int placement, in
 	       !entry->is_movable && !history->has_lost_receipt;
 }
 
+/* A rebase lists an object that its release drops only so that the next delivery deletes it.  The
+ * hub has lost the revision with the site's values, and lists the last ones that it knows. */
+static bool awaits_deletion(const struct receipt *receipt, int placement, int index)
+{
+	for (int i = 1; receipt->recovering && i <= world.model.release[placement]; i++) {
+		const struct release *release = &world.model.releases[placement][i];
+
+		if (release->sequence == receipt->recovering)
+			return !revision_named(release->name)->objects[index].exists;
+	}
+	return false;
+}
+
 static void check_receipt(const struct link_end *end, int placement)
 {
 	const struct site_history *history = &histories[end->site->index];
@@ -295,7 +308,7 @@ static void check_receipt(const struct link_end *end, int placement)
 			world_fail("F9", "%s at %s has the selector of a revision other than %s",
 				   catalog[i].key, end->site->name, receipt.revision);
 		differs = !found.exists || found.is_terminating;
-		for (int j = 0; j < FIELDS; j++)
+		for (int j = 0; j < FIELDS && !awaits_deletion(&receipt, placement, i); j++)
 			differs |= found.fields[j] != wanted->fields[j] &&
 				   found.fields[j] < FIRST_LOCAL_VALUE;
 		if (differs)
