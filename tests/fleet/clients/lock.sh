@@ -4,7 +4,7 @@
 # lock.sh HELM_VERSION FLUX_VERSION : writes go.mod and go.sum of this directory, from which build.sh builds Helm and
 # Flux's kustomize-controller.
 #
-# Every module that kube-apiserver or kubectl also uses is pinned to the version that tests/kube/build.sh compiles, and
+# Most modules that kube-apiserver or kubectl also uses are pinned to the version that tests/kube/build.sh compiles, and
 # newer versions are excluded. Go's build cache then already holds those packages. A replace directive would not do,
 # because the cache key contains the selected version, which is v0.0.0 for the staging modules of Kubernetes.
 set -euo pipefail

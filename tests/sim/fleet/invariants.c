@@ -266,8 +266,8 @@ static bool must_be_pruned(const struct site_history *history, int placement, in
 	       !entry->is_movable && !history->has_lost_receipt;
 }
 
-/* A rebase lists an object that its release drops only so that the next delivery deletes it.  The
- * hub has lost the revision with the site's values, and lists the last ones that it knows. */
+/* If the release of a rebase drops an object, the base keeps it, so that the next delivery deletes
+ * it.  The hub has lost the revision with the site's values, so the base has older ones. */
 static bool awaits_deletion(const struct receipt *receipt, int placement, int index)
 {
 	for (int i = 1; receipt->recovering && i <= world.model.release[placement]; i++) {
