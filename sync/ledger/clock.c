@@ -226,6 +226,17 @@ enum err clock_put_step(struct space_apply *apply, enum group group, const struc
 	return e;
 }
 
+enum err clock_decode_base(struct bytes value, int64_t *ret_revision, struct vector *ret_vector)
+{
+	return take(value, REV_MAIN_MAX, ret_revision, ret_vector);
+}
+
+enum err clock_replace_base(struct space_apply *apply, enum group group, int64_t revision,
+			    const struct vector *vector)
+{
+	return put(apply, record_base(group), revision, vector);
+}
+
 enum err clock_put_base(struct space_apply *apply, const struct node_clock *clock,
 			enum group number, int64_t revision, const struct vector *step)
 {
@@ -235,7 +246,7 @@ enum err clock_put_base(struct space_apply *apply, const struct node_clock *cloc
 	if (!e && step)
 		e = vector_merge(&vector, step);
 	if (!e)
-		e = put(apply, record_base(number), revision, &vector);
+		e = clock_replace_base(apply, number, revision, &vector);
 	if (!e)
 		e = space_delete_states(apply, record_step(number, 0),
 					record_step(number, revision + 1), CLOCK_STEPS_MAX);
@@ -273,7 +284,7 @@ static enum err load_group(struct node_clock *clock, enum group number, struct s
 	enum err e = space_state_get(reader, record_base(number), arena, &found, &value);
 
 	if (!e && found)
-		e = take(value, REV_MAIN_MAX, &group->base_revision, &group->base);
+		e = clock_decode_base(value, &group->base_revision, &group->base);
 	if (!e && found)
 		e = vector_copy(&group->base, &group->now);
 	if (!e)
@@ -282,14 +293,23 @@ static enum err load_group(struct node_clock *clock, enum group number, struct s
 	return e ? e : loading.e;
 }
 
-enum err clock_load(struct node_clock *clock, struct space_reader *reader)
+enum err clock_reload(struct node_clock *clock, enum group group, struct space_reader *reader)
 {
 	struct arena arena;
+	enum err e;
+
+	group_fini(&clock->groups[group]);
+	arena_init(&arena, 2 * VECTOR_BYTES_MAX);
+	e = load_group(clock, group, reader, &arena);
+	arena_fini(&arena);
+	return e;
+}
+
+enum err clock_load(struct node_clock *clock, struct space_reader *reader)
+{
 	enum err e = ERR_OK;
 
-	arena_init(&arena, 2 * VECTOR_BYTES_MAX);
 	for (int group = 0; !e && group < GROUPS; group++)
-		e = load_group(clock, group, reader, &arena);
-	arena_fini(&arena);
+		e = clock_reload(clock, group, reader);
 	return e;
 }

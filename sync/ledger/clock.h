@@ -74,6 +74,12 @@ enum err clock_put_step(struct space_apply *apply, enum group group, const struc
  * and no step up to it. */
 enum err clock_put_base(struct space_apply *apply, const struct node_clock *clock, enum group group,
 			int64_t revision, const struct vector *step);
+/* Reads and overwrites the record of a base, without regard to the steps. */
+enum err clock_decode_base(struct bytes value, int64_t *ret_revision, struct vector *ret_vector);
+enum err clock_replace_base(struct space_apply *apply, enum group group, int64_t revision,
+			    const struct vector *vector);
 enum err clock_load(struct node_clock *clock, struct space_reader *reader);
+/* Replaces one group's clock with the stored one. */
+enum err clock_reload(struct node_clock *clock, enum group group, struct space_reader *reader);
 
 #endif

@@ -269,8 +269,9 @@ enum err journal_terminated(const struct ending *ending, const struct state *old
 	return e;
 }
 
+/* Leaves out the values that `seen` has, unless it is NULL. */
 static enum err note_removed(const struct ending *ending, const struct birth *birth,
-			     const struct birth *after)
+			     const struct birth *after, const struct context *seen)
 {
 	enum err e = ERR_OK;
 
@@ -278,7 +279,8 @@ static enum err note_removed(const struct ending *ending, const struct birth *bi
 		const struct cell *cell = &birth->cells[i], *kept = birth_cell(after, &cell->id);
 
 		for (size_t j = 0; !e && j < cell->count; j++)
-			if (!cell_has(kept, &cell->siblings[j].dot))
+			if (!cell_has(kept, &cell->siblings[j].dot) &&
+			    !(seen && context_has(seen, &cell->siblings[j].dot)))
 				e = note_sibling(ending, birth, cell, &cell->siblings[j]);
 	}
 	return e;
@@ -290,7 +292,22 @@ enum err journal_removed(const struct ending *ending, const struct state *old,
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; !e && i < old->count; i++)
-		e = note_removed(ending, &old->births[i], state_birth(new, &old->births[i].dot));
+		e = note_removed(ending, &old->births[i], state_birth(new, &old->births[i].dot),
+				 NULL);
+	return e;
+}
+
+enum err journal_unseen_fields(const struct ending *ending, const struct state *old,
+			       const struct state *merged)
+{
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && i < old->count; i++) {
+		const struct birth *after = state_birth(merged, &old->births[i].dot);
+
+		if (after)
+			e = note_removed(ending, &old->births[i], after, ending->seen);
+	}
 	return e;
 }
 

@@ -43,6 +43,10 @@ enum err journal_terminated(const struct ending *ending, const struct state *old
 enum err journal_removed(const struct ending *ending, const struct state *old,
 			 const struct state *new);
 
+/* Notes the unseen values that the merge removes from a birth that stays. */
+enum err journal_unseen_fields(const struct ending *ending, const struct state *old,
+			       const struct state *merged);
+
 /* Notes the values that a merge removes and that its sender lists as superseded unseen (unseen.h).
  * A site keeps those that it wrote.  A hub also keeps those of third sites, so that the list
  * reaches them.  An object that is gone is kept whole, so that it can be restored. */

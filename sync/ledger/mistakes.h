@@ -23,6 +23,7 @@
 	X(FULL_BATCHES, "full-batches", "batches have the same size on every link")                \
 	X(NO_RESUME, "no-resume", "an interrupted transfer starts from the beginning")             \
 	X(ANY_OVERTAKES, "any-overtakes", "any small put may overtake a large window")             \
+	X(CLAIMS_LOST, "claims-lost", "a recovered server claims the writes that it has lost")     \
 	/* Of windows in parts (sync/engine/window/parts.h). */                                    \
 	X(ALL_FIRST, "all-first", "the vector grows by the whole window with its first part")      \
 	X(ALL_LAST, "all-last", "... with its last part")                                          \

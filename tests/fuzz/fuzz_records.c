@@ -33,6 +33,7 @@
 #include "sync/hub/promotion_record.h"
 #include "sync/hub/report_list.h"
 #include "sync/ledger/held_record.h"
+#include "sync/ledger/loss_record.h"
 #include "sync/ledger/recovery_record.h"
 #include "sync/ledger/row_meta.h"
 #include "sync/ledger/withdrawn.h"
@@ -341,6 +342,25 @@ static void check_intact(struct bytes value)
 	buffer_fini(&written);
 }
 
+static void check_loss(struct bytes value)
+{
+	struct buffer written = BUFFER_INIT(LOSS_RECORD_BYTES_MAX);
+	struct loss_record record, again;
+
+	if (loss_record_decode(value, &record))
+		return;
+	fuzz_must(loss_record_encode(&record, &written));
+	fuzz_must(!loss_record_decode(buffer_bytes(&written), &again));
+	fuzz_must(record.groups == again.groups && record.needs_peer == again.needs_peer);
+	fuzz_must(record.acked == again.acked);
+	fuzz_must(vector_equal(&record.lost, &again.lost));
+	fuzz_must(vector_equal(&record.present, &again.present));
+	fuzz_must(vector_equal(&record.doubted, &again.doubted));
+	loss_record_fini(&record);
+	loss_record_fini(&again);
+	buffer_fini(&written);
+}
+
 static void check_audit(struct bytes value)
 {
 	struct buffer written = BUFFER_INIT(value.size + 64);
@@ -558,6 +578,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		{"removals", .of_json = check_removals},
 		{"relay", .of_json = check_relay},
 		{"promotion", .of_bytes = check_promotion},
+		{"loss", .of_bytes = check_loss},
 		{0},
 	};
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/repair/intact_keys.h"
 
+#include "shim/app/repair/own_writes.h"
 #include "shim/index/index.h"
 #include "shim/store/db/stored_value.h"
 #include "sync/ledger/row_meta.h"
@@ -11,13 +12,15 @@
 /* The rows of one key, read in the order of their revisions. */
 struct key_history {
 	struct sync_spaces *spaces;
-	bool finds_own;
+	enum intact_scan scan;
 	struct bytes key; /* in the arena of the spaces */
 	struct stored_space *space;
 	struct bytes name; /* of the key in that space */
 	struct intact_key intact;
 	struct row visible; /* the newest visible row; version is 0 unless the key is live */
 	bool is_lost;
+	/* The writes of the newest object.  They are evidence unless its value is lost. */
+	struct revision_list rows, dots;
 	struct arena values; /* of that row */
 	struct arena scratch;
 };
@@ -47,18 +50,56 @@ enum err intact_keys_forget(struct sync_spaces *spaces, struct bytes key)
 	return put_key(spaces, space, key, &(struct intact_key){0});
 }
 
+static enum err note_dot(struct key_history *history, const struct row *row, const struct dot *dot)
+{
+	if (dot->revision == row_main(row->rev) || !vector_has(&history->space->own, dot))
+		return ERR_OK;
+	return revision_list_add(&history->dots, dot->revision);
+}
+
+static enum err note_dots(struct key_history *history, const struct row *row,
+			  const struct vector_entry *entry)
+{
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; i < entry->revisions.count; i++) {
+		const struct interval *run = &entry->revisions.intervals[i];
+
+		for (int64_t revision = run->first; !e && revision <= run->last; revision++)
+			e = note_dot(history, row, &(struct dot){entry->actor, revision});
+	}
+	return e;
+}
+
+static enum err end_object(struct key_history *history)
+{
+	struct write_evidence *evidence = &history->space->evidence;
+	bool is_lost = history->is_lost;
+	enum err e = revision_list_move(is_lost ? &evidence->unreadable : &history->spaces->rows,
+					&history->rows);
+
+	return e ? e
+		 : revision_list_move(is_lost ? &evidence->unreadable : &evidence->dots,
+				      &history->dots);
+}
+
 /* A state with an actor's dot reflects all earlier writes of that actor to the key. */
 static enum err add_dots(struct key_history *history, const struct row *row)
 {
 	const struct shown shown = {row->version > 0, history->visible.value, NULL};
-	bool is_own = history->finds_own && !(row->flags & ROW_MERGED);
+	bool is_own = history->scan == INTACT_OWN && !(row->flags & ROW_MERGED);
 	struct vector dots = {0};
 	struct row_meta meta;
 	struct state state;
+	struct dot birth;
 	enum err e = row_meta_decode(row->meta, &history->scratch, &meta);
 
-	if (e || !meta.state.size || (shown.present && history->is_lost))
+	if (e || !meta.state.size)
 		return e;
+	if (shown.present && history->is_lost)
+		return meta_first_birth(meta.state, &history->scratch, &birth)
+			       ? note_dot(history, row, &birth)
+			       : ERR_OK;
 	e = meta_decode(meta.state, &shown, NULL, &history->scratch, &state);
 	if (!e)
 		e = state_add_dots(&state, &dots);
@@ -67,6 +108,8 @@ static enum err add_dots(struct key_history *history, const struct row *row)
 		int64_t last = vector_last(&dots, actor);
 
 		e = vector_add(&history->intact.seen, actor, 1, last);
+		if (!e)
+			e = note_dots(history, row, &dots.entries[i]);
 		/* In a state with several actors, the equal revision could be a coincidence. */
 		if (!e && is_own && dots.count == 1 && last == row_main(row->rev))
 			e = vector_add(&history->space->recovery.own, actor, 1, last);
@@ -136,7 +179,13 @@ static enum err add_row(struct key_history *history, const struct row *row)
 	if (!(row->flags & ROW_INVISIBLE))
 		e = read_visible(history, row);
 	else if (lacks_visible(history, row))
-		return delete_row(history->spaces->conn, row->rev);
+		return history->scan == INTACT_EVIDENCE
+			       ? ERR_OK
+			       : delete_row(history->spaces->conn, row->rev);
+	if (!e)
+		e = revision_list_add(&history->rows, row_main(row->rev));
+	if (!e && !row->version && !history->is_lost)
+		e = end_object(history);
 	/* A client's deletion without metadata was made while sync was not running, and counts. */
 	if (e || (!row->meta.size && !row->version && row->flags & ROW_MERGED))
 		return e;
@@ -148,9 +197,10 @@ static enum err add_row(struct key_history *history, const struct row *row)
 
 static enum err end_key(struct key_history *history)
 {
-	enum err e = ERR_OK;
+	enum err e = history->space ? end_object(history) : ERR_OK;
 
-	if (history->space && (history->intact.revision || history->intact.seen.count))
+	if (!e && history->space && history->scan != INTACT_EVIDENCE &&
+	    (history->intact.revision || history->intact.seen.count))
 		e = put_key(history->spaces, history->space, history->name, &history->intact);
 	vector_fini(&history->intact.seen);
 	history->intact = (struct intact_key){0};
@@ -176,17 +226,24 @@ static enum err visit_row(struct key_history *history, sqlite3_stmt *stmt)
 			e = fault(ERR_NOMEM, "a key");
 		history->name = history->key;
 		if (!e)
-			e = sync_spaces_find(spaces, &history->name, sqlite3_column_int(stmt, 1),
+			e = sync_spaces_find(spaces, &history->name,
+					     history->scan != INTACT_EVIDENCE &&
+						     sqlite3_column_int(stmt, 1),
 					     &history->space);
+		if (!e && history->space)
+			e = own_writes_load(spaces, history->space);
 	}
-	return e || !history->space ? e : add_row(history, &row);
+	if (e)
+		return e;
+	return history->space ? add_row(history, &row)
+			      : revision_list_add(&spaces->rows, row_main(row.rev));
 }
 
-enum err intact_keys_write(struct sync_spaces *spaces, bool finds_own)
+enum err intact_keys_scan(struct sync_spaces *spaces, enum intact_scan scan)
 {
 	static const char sql[] = "SELECT rev, max(size) OVER (PARTITION BY key) FROM (SELECT rev, "
 				  "key, length(meta) AS size FROM log LIMIT -1) ORDER BY key, rev";
-	struct key_history history = {.spaces = spaces, .finds_own = finds_own};
+	struct key_history history = {.spaces = spaces, .scan = scan};
 	sqlite3_stmt *stmt = NULL;
 	int code = sqlite3_prepare_v2(spaces->conn->db, sql, -1, &stmt, NULL);
 	enum err e = code == SQLITE_OK ? conn_rows_flush(spaces->conn)
@@ -196,12 +253,16 @@ enum err intact_keys_write(struct sync_spaces *spaces, bool finds_own)
 	arena_init(&history.values, SIZE_MAX);
 	arena_init(&history.scratch, SIZE_MAX);
 	for (struct stored_space *space = spaces->list; !e && space; space = space->next)
-		e = sync_spaces_clear(spaces, space->prefix, RECORD_INTACT);
+		if (scan != INTACT_EVIDENCE)
+			e = sync_spaces_clear(spaces, space->prefix, RECORD_INTACT);
 	while (!e && !(e = conn_step(spaces->conn, stmt, &found)) && found)
 		e = visit_row(&history, stmt);
 	if (!e)
 		e = end_key(&history);
 	sqlite3_finalize(stmt);
+	revision_list_sort(&spaces->rows);
+	revision_list_fini(&history.rows);
+	revision_list_fini(&history.dots);
 	vector_fini(&history.intact.seen);
 	arena_fini(&history.values);
 	arena_fini(&history.scratch);

@@ -8,10 +8,15 @@
 
 #include "shim/app/repair/sync_spaces.h"
 
-/* Replaces the records intact:KEY of all spaces.  It also removes invisible rows whose visible row
- * is lost, because their metadata would be read with the wrong value.  With `finds_own`, it adds
- * the dots of local writes to the recovery record of each space. */
-enum err intact_keys_write(struct sync_spaces *spaces, bool finds_own);
+enum intact_scan {
+	INTACT_EVIDENCE, /* Only collects the evidence of writes (write_evidence.h). */
+	/* Also replaces the records intact:KEY of all spaces.  It removes invisible rows whose
+	 * visible row is lost, because their metadata would be read with the wrong value. */
+	INTACT_RECORDS,
+	INTACT_OWN, /* Also adds the dots of local writes to the recovery record of each space. */
+};
+
+enum err intact_keys_scan(struct sync_spaces *spaces, enum intact_scan scan);
 /* Records that nothing is known of the key, and marks its space as affected. */
 enum err intact_keys_forget(struct sync_spaces *spaces, struct bytes key);
 

@@ -3,6 +3,7 @@
 
 #include "shim/app/repair/controller_restart.h"
 #include "shim/app/repair/intact_keys.h"
+#include "shim/app/repair/own_writes.h"
 #include "shim/auth/users.h"
 #include "shim/base/loss_note.h"
 #include "shim/base/small_file.h"
@@ -38,7 +39,8 @@ struct sync_loss {
 	unsigned losses;
 	bool has_unknown_keys; /* as opposed to keys that an operator gives up */
 	bool is_accepted;      /* by an operator */
-	int64_t old_head, new_head;
+	int64_t lost_from, new_head;
+	bool has_evidence; /* of the writes that have survived */
 	char *problem;
 };
 
@@ -162,57 +164,14 @@ static enum err check_no_shared_sites(const struct sync_loss *loss)
 
 /* --- the records of one engine ---------------------------------------------------------------- */
 
-/* With its old site ID, the engine recognizes its own writes when they return. */
-static enum err restore_identity(struct sync_spaces *spaces, const char *prefix,
-				 struct identity *identity)
-{
-	struct buffer buffer = BUFFER_INIT(4 * KIB);
-	struct watermark watermark;
-	enum err e = ERR_OK;
-
-	sync_spaces_watermark(spaces, prefix, &buffer);
-	if (watermark_decode(buffer_bytes(&buffer), &watermark)) {
-		*identity = (struct identity){
-			.site = watermark.self.site,
-			.incarnations = {{watermark.self.site, watermark.self.incarnation, 0}},
-			.count = 1};
-		buffer.size = 0;
-		e = identity_encode(identity, &buffer)
-			    ? sync_spaces_set(spaces, prefix, record_named("identity"),
-					      buffer_bytes(&buffer))
-			    : fault(ERR_NOMEM, "an identity");
-	}
-	buffer_fini(&buffer);
-	return e;
-}
-
-static enum err add_own_writes(struct sync_loss *loss, struct stored_space *space)
-{
-	struct identity identity = {.count = 0};
-	int64_t end = loss->old_head;
-	struct bytes value;
-	enum err e =
-		sync_spaces_get(&loss->spaces, space->prefix, record_named("identity"), &value);
-
-	if (!e && !identity_decode(value, &identity))
-		e = restore_identity(&loss->spaces, space->prefix, &identity);
-	for (size_t i = identity.count; !e && i > 0; i--) {
-		const struct incarnation *of = &identity.incarnations[i - 1];
-
-		if (of->begin < end)
-			e = vector_add(&space->recovery.own, &(struct actor){of->site, of->number},
-				       of->begin + 1, end);
-		end = MIN(end, of->begin);
-	}
-	return e;
-}
-
 /* The stage of an unfinished resync may be incomplete, so the recovery takes its place. */
 static enum err begin_recovery(struct sync_loss *loss, struct stored_space *space)
 {
 	struct recovery_record *record = &space->recovery;
-	enum err e = add_own_writes(loss, space);
+	enum err e = own_writes_load(&loss->spaces, space);
 
+	if (!e)
+		e = vector_merge(&record->own, &space->own);
 	if (!record->groups)
 		record->revision = loss->new_head;
 	record->groups = (1u << GROUPS) - 1;
@@ -235,6 +194,8 @@ static enum err write_recovery(struct sync_loss *loss, struct stored_space *spac
 	bool is_affected = space->is_affected || loss->losses & LOSSES_OF_ANY_KEY;
 	enum err e = is_affected ? begin_recovery(loss, space) : ERR_OK;
 
+	if (!e && loss->has_evidence)
+		e = own_writes_put_loss(&loss->spaces, space, loss->lost_from);
 	if (e || !space->recovery.revision)
 		return e;
 	space->recovery.blocks_clients &= !loss->is_accepted;
@@ -280,6 +241,24 @@ static enum err add_site(struct sync_loss *loss)
 	return sync_spaces_find(spaces, &key, waits_for_hub(loss), &space);
 }
 
+/* Reads all rows, unless no engine needs to know which of them have survived. */
+static enum err scan_keys(struct sync_loss *loss)
+{
+	struct sync_spaces *spaces = &loss->spaces;
+	enum err e = ERR_OK;
+
+	if (loss->losses & LOSSES_OF_ANY_KEY) {
+		loss->has_evidence = true;
+		return intact_keys_scan(spaces, loss->losses & LOSSES_OF_RECORDS ? INTACT_OWN
+										 : INTACT_RECORDS);
+	}
+	loss->has_evidence = spaces->list && loss->losses & (LOSS_VALUES | LOSS_GIVEN_UP);
+	for (struct stored_space *space = spaces->list; !e && space && !loss->has_evidence;
+	     space = space->next)
+		e = own_writes_have_gaps(spaces, space, &loss->has_evidence);
+	return e || !loss->has_evidence ? e : intact_keys_scan(spaces, INTACT_EVIDENCE);
+}
+
 static enum err record_loss(struct sync_loss *loss)
 {
 	struct sync_spaces *spaces = &loss->spaces;
@@ -287,13 +266,14 @@ static enum err record_loss(struct sync_loss *loss)
 	enum err e;
 
 	spaces->is_hub = loss->server.roles.is_hub;
+	spaces->may_lack_identities = affects_all || loss->given_up;
 	e = sync_spaces_load(spaces);
 	if (!e && loss->losses & (LOSSES_OF_RECORDS | LOSS_TAIL))
 		e = restore_users(loss);
 	if (!e)
 		e = add_site(loss);
-	if (!e && affects_all)
-		e = intact_keys_write(spaces, loss->losses & LOSSES_OF_RECORDS);
+	if (!e)
+		e = scan_keys(loss);
 	if (!e && loss->has_unknown_keys && spaces->is_hub)
 		e = check_no_shared_sites(loss);
 	if (!e && affects_all && spaces->is_hub && !loss->is_accepted)
@@ -321,13 +301,15 @@ static enum err finish(void *context, const struct rebuild *rebuild, struct conn
 	const struct recovery_request *request = context;
 	struct sync_loss loss = {
 		.server = request->server,
-		.spaces = {.conn = target, .data_dir = request->options->data_dir},
+		.spaces = {.conn = target,
+			   .data_dir = request->options->data_dir,
+			   .old_head = outcome->head},
 		.rebuild = rebuild,
 		.given_up = outcome->losses & LOSS_GIVEN_UP ? request->options->given_up : NULL,
 		.losses = outcome->losses,
 		.has_unknown_keys = outcome->losses & LOSSES_OF_ANY_KEY,
 		.is_accepted = request->is_accepted,
-		.old_head = outcome->head,
+		.lost_from = outcome->lost_from,
 		.problem = problem,
 	};
 	enum err e = conn_setting_get(target, SETTING_HEAD, 1, &loss.new_head);

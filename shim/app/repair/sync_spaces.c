@@ -6,11 +6,13 @@
 #include "shim/snapshot/records.h"
 #include "sync/enrol/join.h"
 #include "sync/enrol/markers.h"
+#include "sync/ledger/peer_record.h"
 
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* --- records ---------------------------------------------------------------------------------- */
 
@@ -135,6 +137,7 @@ static bool shows_engine(struct bytes name)
 static enum err note_record(struct sync_spaces *spaces, struct bytes name, struct bytes value)
 {
 	struct stored_space *space;
+	struct peer_record peer;
 	struct bytes rest = name;
 	enum err e;
 
@@ -146,6 +149,8 @@ static enum err note_record(struct sync_spaces *spaces, struct bytes name, struc
 	if (e || !space)
 		return e;
 	space->peers += is_peer(rest);
+	if (is_peer(rest) && peer_record_decode(value, &peer))
+		space->acked = MAX(space->acked, peer.acked[GROUP_CORE]);
 	if (spaces->is_hub ? !space->prefix[0] : space->prefix[0])
 		memcpy(spaces->main_prefix, space->prefix, sizeof(space->prefix));
 	return slice_is(rest, RECOVERY_RECORD) ? recovery_record_decode(value, &space->recovery)
@@ -177,8 +182,11 @@ void sync_spaces_fini(struct sync_spaces *spaces)
 
 		spaces->list = space->next;
 		vector_fini(&space->recovery.own);
+		vector_fini(&space->own);
+		write_evidence_fini(&space->evidence);
 		free(space);
 	}
+	revision_list_fini(&spaces->rows);
 	arena_fini(&spaces->arena);
 }
 

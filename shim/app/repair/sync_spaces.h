@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sync_spaces.h - the records of the sync engines in a database that no server has open.
  *
- * Ownership: set the first three fields of a zeroed struct, then sync_spaces_load() and
+ * Ownership: set the fields up to `list` of a zeroed struct, then sync_spaces_load() and
  * sync_spaces_fini().  Threads: one.  Errors: as in conn.h. */
 #ifndef SHIM_APP_REPAIR_SYNC_SPACES_H
 #define SHIM_APP_REPAIR_SYNC_SPACES_H
 
+#include "shim/app/repair/write_evidence.h"
 #include "shim/store/db/conn.h"
 #include "sync/ledger/recovery_record.h"
 #include "sync/limits.h"
@@ -16,16 +17,25 @@ struct stored_space {
 	size_t peers;
 	struct recovery_record recovery; /* as stored */
 	bool is_affected;
+	int64_t acked; /* the newest revision that a peer has acknowledged */
+	/* own_writes_load() sets these three. */
+	bool has_own;
+	struct actor self;
+	struct vector own; /* one interval for each incarnation */
+	struct write_evidence evidence;
 };
 
 struct sync_spaces {
 	struct conn *conn;
 	const char *data_dir;
 	bool is_hub;
+	bool may_lack_identities;
+	int64_t old_head; /* of the damaged database */
 	struct stored_space *list;
 	char main_prefix[SPACE_BYTES_MAX + 1]; /* of the site, or of a hub's shared sites */
 	struct stored_space *last_found;
-	struct arena arena; /* of the results of these functions; the caller may reset it */
+	struct revision_list rows; /* those that intact_keys_scan() has found readable */
+	struct arena arena;	   /* of the results of these functions; the caller may reset it */
 };
 
 enum err sync_spaces_load(struct sync_spaces *spaces);

@@ -7,6 +7,7 @@
 #include "sync/engine/incarnation/resent.h"
 #include "sync/engine/recovery/lost_value.h"
 #include "sync/engine/recovery/recovery.h"
+#include "sync/engine/recovery/returned_writes.h"
 #include "sync/engine/resync/cover.h"
 #include "sync/engine/resync/mismatch.h"
 #include "sync/engine/resync/readmit.h"
@@ -29,7 +30,8 @@ struct one {
 	struct context there;
 	struct vector here_claims; /* more than one claim, as one vector */
 	struct vector there_claims;
-	struct vector proven; /* replaces this site's vector if is_recovered */
+	struct vector proven;	   /* replaces this site's vector if is_recovered */
+	struct vector narrowed[2]; /* replace the two vectors for a returned write */
 	bool is_recovered;
 	bool is_skipped;     /* The key keeps its placeholder, or is a mismatch. */
 	struct dot *unknown; /* touches that this site had not heard of */
@@ -178,7 +180,7 @@ static enum err note_ended(struct one *one, const struct state *theirs)
 		.by = one->unknown_count ? one->unknown[0] : (struct dot){merge->peer, 0},
 		.seen = &one->there,
 	};
-	enum err e = journal_ended(&ending, &one->old, &one->merged);
+	enum err e = returned_writes_journal(merge, &ending, &one->old, &one->merged);
 
 	if (!e)
 		e = journal_terminated(&ending, &one->old, &one->merged);
@@ -204,6 +206,10 @@ static enum err merge_states(struct one *one)
 
 	if (!e)
 		e = find_contexts(one, theirs);
+	if (!e && merge->session)
+		e = returned_writes_narrow(&key.there, &one->old, &one->here, &one->narrowed[0]);
+	if (!e && merge->session)
+		e = returned_writes_narrow(&key.here, theirs, &one->there, &one->narrowed[1]);
 	if (!e && !one->is_skipped)
 		e = mismatch_merge(merge, &key, &one->is_skipped);
 	if (e || one->is_skipped)
@@ -481,5 +487,7 @@ enum err merge_entry(struct merge *merge, const struct entry *entry)
 	vector_fini(&one.here_claims);
 	vector_fini(&one.there_claims);
 	vector_fini(&one.proven);
+	vector_fini(&one.narrowed[0]);
+	vector_fini(&one.narrowed[1]);
 	return e;
 }

@@ -363,7 +363,7 @@ static enum err find_newest_own(struct engine *engine, int64_t *ret_revision)
 /* Finds the last revision that the old incarnation may claim.  Its vector must not include a
  * revision that it may have used for another write, or its peers would drop that write as
  * superseded.  A restore records where its snapshot ended.  That record counts until an incarnation
- * has stored its vector above it.
+ * has stored its vector above it, or has begun at it.  A recovery stores its vector much later.
  *
  * Without the record, the store's head proves nothing.  Another engine of a hub may have moved it,
  * a member of a pair may have jumped over the revisions of its peer, and clients may have written
@@ -372,7 +372,7 @@ static enum err own_end(struct engine *engine, int64_t *ret_end)
 {
 	int64_t restored = store_restored(engine->store);
 	int64_t whole = engine->clock.groups[GROUP_CORE].base_revision;
-	bool is_marked = restored && restored >= whole;
+	bool is_marked = restored > engine->clock.begin && restored >= whole;
 	int64_t newest;
 	enum err e;
 

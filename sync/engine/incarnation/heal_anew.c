@@ -4,6 +4,7 @@
 #include "sync/engine/apply/merge.h"
 #include "sync/engine/incarnation/resent.h"
 #include "sync/engine/pass.h"
+#include "sync/engine/recovery/lost_writes.h"
 #include "sync/ledger/held_record.h"
 #include "sync/merge/rename.h"
 
@@ -12,6 +13,7 @@ struct anew {
 	int64_t last; /* revision, when all are told */
 	int64_t seen; /* Writes above this revision are certainly new to the peer. */
 	size_t resent;
+	bool is_corrected[GROUPS]; /* A repair has lost writes (lost_writes.h). */
 };
 
 /* --- it is whole ------------------------------------------------------------------------------ */
@@ -136,13 +138,19 @@ static enum err tell_anew(struct pass *pass, struct open_key *open)
 static enum err end_anew(struct pass *pass, struct space_apply *apply)
 {
 	struct engine *engine = pass->engine;
-	int64_t *last = &container_of(pass, struct anew, pass)->last;
+	struct anew *anew = container_of(pass, struct anew, pass);
 	enum err e = stamper_reserve(engine->stamper, space_revision(apply));
 
-	*last = space_revision(apply) - 1;
+	anew->last = space_revision(apply) - 1;
 	/* A recovery needs the earlier steps, and folds them itself. */
-	for (int group = 0; !e && group < GROUPS && !engine->recovery.groups; group++)
-		e = clock_put_base(apply, &engine->clock, group, *last, NULL);
+	for (int group = 0; !e && group < GROUPS && !engine->recovery.groups; group++) {
+		e = clock_put_base(apply, &engine->clock, group, anew->last, NULL);
+		if (!e)
+			e = lost_writes_put(engine, apply, group, NULL, &anew->is_corrected[group]);
+		/* No row of the log stands for the correction, so peers must compare. */
+		if (!e && anew->is_corrected[group])
+			e = record_put_number(apply, record_barrier(group), anew->last);
+	}
 	if (!e)
 		e = space_delete_state(apply, record_named("healing-seen"));
 	return e ? e : identity_put(apply, engine->stamper->identity, NULL);
@@ -151,14 +159,20 @@ static enum err end_anew(struct pass *pass, struct space_apply *apply)
 static void anew_done(struct pass *pass, enum err e)
 {
 	struct engine *engine = pass->engine;
+	const struct anew *anew = container_of(pass, struct anew, pass);
 
-	for (int group = 0; !e && group < GROUPS && !engine->recovery.groups; group++)
-		e = clock_fold(&engine->clock, group, container_of(pass, struct anew, pass)->last);
+	for (int group = 0; !e && group < GROUPS && !engine->recovery.groups; group++) {
+		e = clock_fold(&engine->clock, group, anew->last);
+		if (e || !anew->is_corrected[group])
+			continue;
+		engine->barriers[group] = anew->last;
+		e = clock_reload(&engine->clock, group, &engine->reader);
+	}
 	if (e) {
 		engine_die(engine, e);
 		return;
 	}
-	if (container_of(pass, struct anew, pass)->resent)
+	if (anew->resent)
 		engine_notice(engine, NOTICE_RESENT, NULL, bytes_of(NULL, 0), "");
 	engine->heal = (struct healing){.common = 0};
 	heal_ready(engine);

@@ -17,6 +17,7 @@
 #include "sync/engine/peer/edit_merging.h"
 #include "sync/engine/peer/host_fields.h"
 #include "sync/engine/peer/site_rules.h"
+#include "sync/engine/recovery/lost_writes.h"
 #include "sync/engine/resync/rollback.h"
 
 #include <stdlib.h>
@@ -40,13 +41,12 @@ static void say_log(const struct engine *engine, const struct engine_peer *peer,
 
 static enum err say_vectors(struct engine *engine, struct engine_peer *peer, struct hello *hello)
 {
-	int64_t head = store_settled(engine->store);
 	enum err e = ERR_OK;
 
 	for (int group = 0; !e && group < GROUPS; group++) {
 		vector_fini(&peer->pulls[group].ours);
-		e = clock_tell(&engine->clock, group, head, &peer->pulls[group].ours,
-			       &hello->vectors[group]);
+		e = lost_writes_tell(engine, group, &peer->pulls[group].ours,
+				     &hello->vectors[group]);
 	}
 	return e;
 }

@@ -6,6 +6,7 @@
 #include "sync/engine/key_report.h"
 #include "sync/engine/recovery/encrypted_guard.h"
 #include "sync/engine/recovery/lost_owner.h"
+#include "sync/engine/recovery/lost_writes.h"
 #include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/cover.h"
 #include "sync/merge/behind.h"
@@ -118,9 +119,14 @@ enum err recovery_put_compared(const struct engine *engine, struct space_apply *
 {
 	struct buffer buffer = BUFFER_INIT(RECOVERY_RECORD_BYTES_MAX);
 	struct recovery_record after = engine->recovery;
+	bool is_corrected;
+	enum err e;
 
 	if (!recovery_is_due(engine, group))
 		return ERR_OK;
+	e = lost_writes_put(engine, apply, group, theirs, &is_corrected);
+	if (e)
+		return e;
 	note_compared(&after, group, theirs);
 	return record_put(apply, record_named(RECOVERY_RECORD), &buffer,
 			  recovery_record_encode(&after, &buffer));
@@ -142,6 +148,12 @@ enum err recovery_put_wait(const struct engine *engine, struct space_apply *appl
 
 void recovery_note_compared(struct engine *engine, enum group group, const struct vector *theirs)
 {
+	enum err e = recovery_is_due(engine, group)
+			     ? clock_reload(&engine->clock, group, &engine->reader)
+			     : ERR_OK;
+
+	if (e)
+		engine_die(engine, e);
 	if (needs_second_wait(engine, group)) {
 		engine->wait_began_ms = engine_now(engine);
 		engine_notice(engine, NOTICE_OWNERS_BACK, NULL, bytes_of(NULL, 0), "");

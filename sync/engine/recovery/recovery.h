@@ -5,8 +5,8 @@
  * The groups are therefore stale (cover.h): the engine sends nothing until it has completed a full
  * resync.  In that resync, the context of each key is not the vector, but only what the key's
  * surviving rows prove (sync/ledger/recovery_record.h).  A lost key thus returns, while an intact
- * update or deletion still supersedes the peer's version.  Afterwards, the vector is true again,
- * except for writes that no server has.
+ * update or deletion still supersedes the peer's version.  At its end, the writes that no server
+ * has leave the vector (lost_writes.h), which is then true again.
  *
  * Threads: the engine's.  Functions that take a merge or a space_apply run on the writer. */
 #ifndef SYNC_ENGINE_RECOVERY_RECOVERY_H

@@ -193,8 +193,9 @@ enum err mismatch_merge(struct merge *merge, const struct mismatch_key *key, boo
 		e = held_record_get(stamper, merge->apply, key->entry->key, &held);
 	if (e || merge->group != GROUP_CORE)
 		return e;
-	/* A recovery or a readmission has replaced the vector, and decides about the key. */
-	if (key->here.context->vector != &merge->local)
+	/* A recovery, a readmission or a returned write has replaced a vector, and decides. */
+	if (key->here.context->vector != &merge->local ||
+	    key->there.context->vector != merge->sender)
 		return mismatch_of(&held) ? held_record_drop(stamper, merge->apply, key->entry->key)
 					  : ERR_OK;
 	return mismatch_of(&held) ? check_known(merge, key, &held, ret_skips)
