@@ -1,8 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# sim.sh [RUNS] [FIRST_SEED] : the simulator (docs/internals/simulator.md), two processes with half of the seeds each,
-# then a quarter as many of the twin and of two boxes, and a twentieth (of more than 2000 half) of hubs over an
-# etcd, and a twentieth each of any topology, the twin and etcd with slow links.
+# sim.sh [RUNS] [FIRST_SEED] : the simulator (docs/internals/simulator.md). It runs RUNS seeds of twins in two processes,
+# a quarter as many of two boxes, an eighth of the topologies without twins, and a twentieth (of more than 2000, half)
+# of hubs on etcd. A twentieth each of twins, etcd and the other topologies also run with slow links.
 # Each seed that fails prints a short trace and how to replay it.
 #
 # tests/sim/open-seeds lists seeds whose cause is not mended yet: they run, are counted apart while they
@@ -18,13 +18,14 @@ passed=0 failed=0
 "$program" --seed "$first" --runs $half >"$logs/1" 2>&1 &
 "$program" --seed $((first + half)) --runs $((runs - half)) >"$logs/2" 2>&1 &
 wait
-for topology in twin etcd boxes; do
+for topology in any etcd boxes; do
 	share=4
+	[ $topology = any ] && share=8
 	[ $topology = etcd ] && share=$((runs > 2000 ? 2 : 20))
 	"$program" --topology $topology --seed "$first" --runs $(((runs + share - 1) / share)) >"$logs/$topology" 2>&1
 done
-for topology in "" twin etcd; do
-	"$program" --slow-links ${topology:+--topology "$topology"} --seed "$first" --runs $(((runs + 19) / 20)) \
+for topology in any twin etcd; do
+	"$program" --slow-links --topology $topology --seed "$first" --runs $(((runs + 19) / 20)) \
 		>"$logs/slow-$topology" 2>&1
 done
 # Only about one seed in a thousand reaches these states, so every run includes them.

@@ -36,6 +36,7 @@
 #include "sync/ledger/clock.h"
 #include "sync/ledger/reveal_record.h"
 #include "sync/message/describe.h"
+#include "tests/sim/losses.h"
 #include "tests/sim/removal.h"
 #include "tests/sim/undo.h"
 
@@ -110,10 +111,8 @@ static void engine_known(const struct sim_site *site, struct known *ret_known)
 	*ret_known = (struct known){0};
 	for (int group = 0; group < GROUPS; group++) {
 		struct vector vector = {0};
-		enum err e = engine_vector(site->engine, (enum group)group, &vector);
 
-		if (e)
-			world_fail(site->world, "host", "engine_vector: %s", err_name(e));
+		losses_vector(site, (enum group)group, &vector);
 		add_known(site, &vector, group == GROUP_EVENTS, ret_known);
 		vector_fini(&vector);
 	}

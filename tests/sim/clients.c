@@ -3,6 +3,7 @@
 
 #include "shim/store/client_wait.h"
 #include "tests/sim/etcd.h"
+#include "tests/sim/losses.h"
 #include "tests/sim/topology.h"
 
 #include <assert.h>
@@ -373,10 +374,11 @@ static void write_keys(struct sim_site *site, uint64_t seed, unsigned first, uns
 	site_submit(site, &client->op, client);
 }
 
-/* A copy of another site must not write before it is told from it. */
+/* A copy of another site must not write before it is told from it.  During a recovery, the clients
+ * of a site wait, and those of a hub do not. */
 static bool may_write(const struct sim_site *site)
 {
-	return site_is_ready(site) && !site->twin;
+	return site_is_ready(site) && !site->twin && (site->is_hub || !losses_is_recovering(site));
 }
 
 void client_write(struct sim_site *site, uint64_t seed)

@@ -240,7 +240,7 @@ static void note_gap(const struct sim_etcd *etcd, const struct etcd_txn *txn, st
 static void drop_seen(struct sim_etcd *etcd)
 {
 	const struct sim_site *site = etcd->world->sites[etcd->site];
-	int64_t head = etcd->is_set_back ? site->backup_history.head : site->now.head;
+	int64_t head = etcd->is_set_back ? site->images[IMAGE_BACKUP].history.head : site->now.head;
 	size_t left = 0;
 
 	for (size_t i = 0; i < etcd->applied_count; i++)

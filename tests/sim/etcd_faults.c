@@ -13,9 +13,9 @@ static void save(struct sim_site *site)
 	    site->may_reuse || site->under_way || site->etcd->is_set_back)
 		return;
 	etcd_save(site->etcd);
-	history_fini(&site->backup_history);
-	history_copy(&site->now, &site->backup_history);
-	site->backup_self = site->self;
+	history_fini(&site->images[IMAGE_BACKUP].history);
+	history_copy(&site->now, &site->images[IMAGE_BACKUP].history);
+	site->images[IMAGE_BACKUP].self = site->self;
 }
 
 /* Its hub goes on until it notices.  Nobody but the site itself can tell the next one which dots
@@ -37,9 +37,9 @@ void etcd_forget(struct sim_site *site)
 	site_drop_maybes(site);
 	net_forget(site->world, site->number);
 	history_fini(&site->now);
-	history_copy(&site->backup_history, &site->now);
+	history_copy(&site->images[IMAGE_BACKUP].history, &site->now);
 	site->seen_events = site->now.event_count;
-	site->self = site->backup_self;
+	site->self = site->images[IMAGE_BACKUP].self;
 	find_lost(site->world);
 	site->forgotten = (struct known){0};
 	for (unsigned i = 0; i < oracle->count; i++)

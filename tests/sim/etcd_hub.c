@@ -252,7 +252,7 @@ void etcd_overtake(struct sim_site *old)
 	*site = *old;
 	site_become_next(site);
 	site->crashed |= old->hold->is_in_doubt;
-	old->now = old->backup_history = (struct history){0};
+	old->now = old->images[IMAGE_BACKUP].history = (struct history){0};
 	old->is_shade = true;
 	old->world->sites[old->number] = site;
 	etcd->shades[etcd->shade_count++] = old;

@@ -26,7 +26,8 @@ static const char *const names[STEP_KINDS] = {
 	[STEP_FULL] = "full disk",  [STEP_BACKUP] = "backup",	 [STEP_RESTORE] = "restore",
 	[STEP_CLONE] = "clone",	    [STEP_PRUNE] = "prune",	 [STEP_RULES] = "rules",
 	[STEP_CLOCK] = "clock",	    [STEP_LEAP] = "months pass", [STEP_COMPARE] = "compare",
-	[STEP_RESTART] = "restart",
+	[STEP_RESTART] = "restart", [STEP_REMOVE] = "remove", [STEP_LOSE] = "lose",
+	[STEP_REPLACE] = "replace", [STEP_RETURN] = "return",
 };
 
 const char *step_name(enum step_kind kind)
@@ -208,23 +209,32 @@ static void do_leap(struct doing *doing)
 /* --- copies of disks
  * -------------------------------------------------------------------------- */
 
-static void do_backup(struct doing *doing)
+bool faults_may_copy(const struct sim_site *host)
 {
-	struct sim_site *host = doing->site->host;
-
 	for_each_guest (site, host)
 		/* It may hold writes that get other dots once the site hears that it was set
 		 * back. */
 		if (site_may_hold_more(site) || site->may_reuse || host->under_way)
-			return;
-	if (host->backup)
-		sim_disk_free(host->backup);
-	host->backup = sim_disk_copy(host->disk, doing->seed);
+			return false;
+	return true;
+}
+
+void faults_take_image(struct sim_site *host, enum image_kind kind, uint64_t seed)
+{
+	if (host->images[kind].disk)
+		sim_disk_free(host->images[kind].disk);
+	host->images[kind].disk = sim_disk_copy(host->disk, seed);
 	for_each_guest (site, host) {
-		history_fini(&site->backup_history);
-		history_copy(&site->now, &site->backup_history);
-		site->backup_self = site->self;
+		history_fini(&site->images[kind].history);
+		history_copy(&site->now, &site->images[kind].history);
+		site->images[kind].self = site->self;
 	}
+}
+
+static void do_backup(struct doing *doing)
+{
+	if (faults_may_copy(doing->site->host))
+		faults_take_image(doing->site->host, IMAGE_BACKUP, doing->seed);
 }
 
 /* Its site has it in the log, and begins an incarnation: it says what it knows when it is done.  In
@@ -269,7 +279,7 @@ static void forget(struct sim_site *site)
 }
 
 /* Files copied back: with the watermark of before, of now, or without. */
-static void set_back_files(struct sim_site *host)
+static void set_back_files(struct sim_site *host, struct sim_disk *image)
 {
 	bool keep = chance_one_in(&host->world->chance, 2), ok = true;
 	bool loses = !keep && chance_one_in(&host->world->chance, 3);
@@ -282,7 +292,7 @@ static void set_back_files(struct sim_site *host)
 		if (keep && sim_disk_read_file(host->disk, site->watermark_name, &watermark))
 			ok &= buffer_append(&kept[site->number], watermark);
 	}
-	sim_disk_restore(host->disk, host->backup, true);
+	sim_disk_restore(host->disk, image, true);
 	for_each_guest (site, host) {
 		if (kept[site->number].size)
 			ok &= sim_disk_write_file(host->disk, site->watermark_name,
@@ -294,22 +304,38 @@ static void set_back_files(struct sim_site *host)
 	assert(ok);
 }
 
-static void set_back(struct sim_site *host, bool new_identity)
+void faults_stop_for_image(struct sim_site *host)
 {
+	site_stop(host);
+	for_each_guest (site, host) {
+		site_drop_maybes(site);
+		net_forget(host->world, site->number);
+	}
 	sim_disk_full(host->disk, -1);
 	host->full = false;
 	sim_disk_kill_after(host->disk, 0);
+}
+
+void faults_forget(struct sim_site *host)
+{
+	find_lost(host->world);
+	for_each_guest (site, host)
+		forget(site);
+}
+
+void faults_set_back(struct sim_site *host, enum image_kind kind, bool new_identity)
+{
 	if (new_identity)
-		set_back_files(host);
+		set_back_files(host, host->images[kind].disk);
 	else
-		sim_disk_restore(host->disk, host->backup, false);
+		sim_disk_restore(host->disk, host->images[kind].disk, false);
 	for_each_guest (site, host) {
 		if (new_identity)
 			site->disk_id = sim_disk_identity(host->disk);
 		history_fini(&site->now);
-		history_copy(&site->backup_history, &site->now);
+		history_copy(&site->images[kind].history, &site->now);
 		site->seen_events = site->now.event_count;
-		site->self = site->backup_self;
+		site->self = site->images[kind].self;
 	}
 }
 
@@ -323,7 +349,8 @@ static bool may_roll_back(const struct sim_site *site)
 
 	if (peer == SITES_MAX || world->sites[peer]->gone || world->sites[peer]->may_reuse ||
 	    site->may_reuse || world->sites[peer]->waiting_count ||
-	    world->plan->topology != TOPOLOGY_STAR)
+	    (world->plan->topology != TOPOLOGY_STAR &&
+	     (world->plan->topology != TOPOLOGY_TWIN || site->is_hub)))
 		return false;
 	for (unsigned i = 0; i < world->oracle.count; i++) {
 		const struct sim_write *write = &world->oracle.writes[i];
@@ -351,17 +378,11 @@ static void do_restore(struct doing *doing)
 	bool roll_back = chance_one_in(&doing->chance, 3) && may_roll_back(site);
 	struct chance undoing = chance_of(doing->seed, 1);
 
-	if (!site->backup || is_needed(site))
+	if (!site->images[IMAGE_BACKUP].disk || is_needed(site))
 		return;
-	site_stop(site);
-	for_each_guest (guest, site) {
-		site_drop_maybes(guest);
-		net_forget(doing->world, guest->number);
-	}
-	set_back(site, !roll_back);
-	find_lost(doing->world);
-	for_each_guest (guest, site)
-		forget(guest);
+	faults_stop_for_image(site);
+	faults_set_back(site, IMAGE_BACKUP, !roll_back);
+	faults_forget(site);
 	site->may_reuse = roll_back;
 	world_count(doing->world, roll_back ? SEEN_ROLLED_BACK : SEEN_RESTORED);
 	world_tell(doing->world, "    %s is set back to %lld%s", site_name(site),
@@ -372,6 +393,23 @@ static void do_restore(struct doing *doing)
 		site_start(site);
 }
 
+/* A copy that became a site of its own needs a peer that is not its original.  A hub that writes
+ * windows in parts would pass single parts on, but no real twin has two sites at once. */
+static bool may_clone(const struct sim_site *site)
+{
+	const struct world *world = site->world;
+	const struct plan *plan = world->plan;
+
+	if (plan->topology == TOPOLOGY_TWIN) {
+		const struct sim_site *twin = world->sites[world->circles + site->circle];
+
+		return !site->is_hub && !twin->is_readmitting && !site_changes_alone(twin);
+	}
+	if (plan->topology == TOPOLOGY_STAR)
+		return plan->sites >= 3 && site->number;
+	return plan->sites >= 3 && plan->topology == TOPOLOGY_MESH;
+}
+
 /* A copy of the disk becomes a site. */
 static void do_clone(struct doing *doing)
 {
@@ -379,9 +417,7 @@ static void do_clone(struct doing *doing)
 	struct sim_site *site = doing->site, *clone;
 
 	if (world->site_count == SITES_MAX || site->may_reuse || !site->was_ready ||
-	    site->host->under_way ||
-	    (world->plan->topology != TOPOLOGY_STAR && world->plan->topology != TOPOLOGY_MESH) ||
-	    (world->plan->topology == TOPOLOGY_STAR && !site->number) || world->plan->sites < 3)
+	    site->host->under_way || !may_clone(site))
 		return;
 	/* What clients wrote last may be on the disk; it is seen at a start, by one of the two. */
 	if (site->crashed)

@@ -35,7 +35,9 @@ void kept_note_set_back(const struct sim_site *site)
 
 	for (unsigned i = 0; i < world->oracle.count; i++)
 		if (world->oracle.writes[i].site == site->number ||
-		    !topology_has_twins(world->plan->topology))
+		    !topology_has_twins(world->plan->topology) ||
+		    (world->keys[world->oracle.writes[i].key].circle == site->circle &&
+		     topology_has_clone(world, site->circle)))
 			known_add(&world->set_back, i);
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* main.c - the simulator as a program: docs/internals/simulator.md.
  *
- * sim [--seed N] [--runs N] [--topology star|pair|tree|mesh|random|twin|etcd|boxes] [--slow-links]
- *     [--mistake WORD] [--first] [--no-shrink] [--keep LIST] [--trace] [--all-paths]
+ * sim [--seed N] [--runs N] [--topology twin|etcd|boxes|star|pair|tree|mesh|random|any]
+ *     [--slow-links] [--mistake WORD] [--first] [--no-shrink] [--keep LIST] [--trace] [--all-paths]
  * --keep replays one seed with the listed steps alone, as a failure prints
  * them; --first stops at the first failure; --all-paths fails when a path that
  * must be reached was not. */
@@ -213,7 +213,7 @@ static void take_mistake(void)
 
 static void take_topology(const char *word)
 {
-	for (unsigned i = 0; i < TOPOLOGIES; i++)
+	for (unsigned i = 0; i <= TOPOLOGIES; i++)
 		if (!strcmp(word, topology_name((enum topology)i))) {
 			options.running.topology = (enum topology)i;
 			options.topology = word;
@@ -256,7 +256,7 @@ static void take_option(const char *name, const char *value)
 
 int main(int argc, char **argv)
 {
-	options.running = (struct running){.first = 1, .runs = 1, .topology = TOPOLOGIES};
+	options.running = (struct running){.first = 1, .runs = 1, .topology = TOPOLOGY_TWIN};
 	for (int i = 1; i < argc; i++)
 		if (!take_flag(argv[i])) {
 			take_option(argv[i], argv[i + 1]);

@@ -39,15 +39,17 @@ must_fail() {
 }
 
 must_fail discard 20
-must_fail no-wildcard 20
-must_fail no-barrier 2000 # other comparisons mostly find the keys, too
 must_fail no-bump 20
-must_fail live-dots 20
+must_fail claims-lost 50
 must_fail not-durable 20
 must_fail stale-stage 300
 must_fail show-early 50
 must_fail cut-inside 50
 must_fail sees-all 200
+# These need a third site.
+must_fail no-wildcard 20 --topology any
+must_fail no-barrier 2000 --topology any # other comparisons mostly find the keys, too
+must_fail live-dots 20 --topology any
 must_fail one-journal 300 --topology etcd
 must_fail old-deletes 300 --topology twin
 must_fail old-deletes 600 --topology etcd

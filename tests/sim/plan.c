@@ -2,6 +2,7 @@
 /* plan.c - what a seed stands for: how many sites, how they are linked, and
  * every step. */
 #include "tests/sim/pair/boxes.h"
+#include "tests/sim/topology.h"
 
 #include <assert.h>
 
@@ -82,6 +83,24 @@ static unsigned sites_of(struct chance *chance, enum topology topology)
 	return 2 + chance_below(chance, 4);
 }
 
+/* With twins, a site is removed instead of being cloned.  In half of the runs, some other steps
+ * become clones and losses of a database. */
+static void add_twin_steps(struct plan *plan)
+{
+	static const enum step_kind kinds[] = {STEP_LOSE,   STEP_LOSE,	  STEP_RETURN, STEP_RETURN,
+					       STEP_RETURN, STEP_REPLACE, STEP_CLONE,  STEP_CUT};
+	struct chance chance = chance_of(plan->seed, 11);
+	bool has_losses = chance_one_in(&chance, 2);
+
+	for (unsigned i = 0; i < plan->count; i++) {
+		if (plan->steps[i].kind == STEP_CLONE)
+			plan->steps[i].kind = STEP_REMOVE;
+		else if (has_losses && chance_one_in(&chance, 8))
+			plan->steps[i].kind =
+				kinds[chance_below(&chance, sizeof(kinds) / sizeof(*kinds))];
+	}
+}
+
 void plan_make(struct plan *plan, uint64_t seed, enum topology topology)
 {
 	struct chance chance = chance_of(seed, 0);
@@ -108,4 +127,6 @@ void plan_make(struct plan *plan, uint64_t seed, enum topology topology)
 		plan->steps[i].chance = chance_next(&chance);
 		plan->steps[i].pause_ms = pause_ms(&chance);
 	}
+	if (topology_has_twins(plan->topology))
+		add_twin_steps(plan);
 }

@@ -155,9 +155,7 @@ static void drop_backup(struct sim_site *hub)
 {
 	if (hub->etcd)
 		hub->etcd->snapshot = 0;
-	if (hub->host->backup)
-		sim_disk_free(hub->host->backup);
-	hub->host->backup = NULL;
+	site_drop_images(hub->host);
 }
 
 static int64_t acked_of(const struct sim_site *hub)
@@ -202,6 +200,9 @@ static void join_again(struct sim_site *site, struct sim_site *hub, bool purges)
 		forget_twin(hub);
 	}
 	drop_backup(hub);
+	if (site->images[IMAGE_KEPT]
+		    .disk) /* An image of the site may be newer, and have them too. */
+		site_drop_images(site);
 	net_forget(world, site->number);
 	hub->cluster = ++site->cluster;
 	hub->is_readmitting = !purges;
@@ -211,7 +212,7 @@ static void join_again(struct sim_site *site, struct sim_site *hub, bool purges)
 			world->keys[key].must_stay = must_stay(site, hub, key);
 }
 
-static void note_restore(const struct sim_site *target)
+void removal_note_restore(const struct sim_site *target)
 {
 	struct world *world = target->world;
 
@@ -228,7 +229,7 @@ static void restore_site(struct sim_site *site, struct chance *chance)
 	const struct step step = {
 		.kind = STEP_RESTORE, .target = site->number, .chance = chance_next(chance)};
 
-	note_restore(site);
+	removal_note_restore(site);
 	if (!etcd_step(site->world, &step))
 		step_do(site->world, &step);
 	if (!site->running)
@@ -279,12 +280,13 @@ bool removal_step(struct world *world, const struct step *step)
 
 	if (!topology_has_twins(world->plan->topology))
 		return false;
-	if (step->kind == STEP_CLONE) {
-		remove_site(world, target->circle, chance_of(step->chance, 0));
+	if (step->kind == STEP_REMOVE) {
+		if (!topology_has_clone(world, target->circle))
+			remove_site(world, target->circle, chance_of(step->chance, 0));
 		return true;
 	}
 	if (step->kind == STEP_RESTORE)
-		note_restore(target);
+		removal_note_restore(target);
 	for_each_guest (site, target->host)
 		if (step->kind == STEP_BACKUP && site->is_readmitting)
 			return true;

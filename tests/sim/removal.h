@@ -5,9 +5,7 @@
  * object that the site has and the hub lacks at that moment is not deleted at the site, unless a
  * client writes its key later or one of the two is restored.  The exception is an object that the
  * site has again only because it was restored.  Unless it is an Event, the hub takes an object back
- * only if a client of the hub ended an object of that key after the site's last acknowledgment.
- *
- * Twins cannot be cloned, so a removal takes the place of that step. */
+ * only if a client of the hub ended an object of that key after the site's last acknowledgment. */
 #ifndef TESTS_SIM_REMOVAL_H
 #define TESTS_SIM_REMOVAL_H
 
@@ -15,6 +13,8 @@
 
 /* Returns false if the step is still to be done by others. */
 bool removal_step(struct world *world, const struct step *step);
+/* The process of this site gets another database, which may lack any object. */
+void removal_note_restore(const struct sim_site *target);
 /* A row of the site's log, before the site's picture of the key has it. */
 void removal_note_row(struct sim_site *site, unsigned key, const struct log_row *row,
 		      const struct reading *reading);

@@ -9,7 +9,6 @@ while read -r seed topology flag; do
 	[[ $seed =~ ^[0-9]+$ ]] || continue
 	program=${SIM:-build/release/tests/sim/sim} arguments=(--seed "$seed" ${flag:+"$flag"})
 	case $topology in
-	any) ;;
 	fleet) program=${FLEET_SIM:-build/release/tests/sim/fleet/sim} ;;
 	*) arguments+=(--topology "$topology") ;;
 	esac

@@ -267,17 +267,26 @@ void site_drop_maybes(struct sim_site *site)
 	}
 }
 
+void site_drop_images(struct sim_site *host)
+{
+	for (int kind = 0; kind < IMAGE_KINDS; kind++) {
+		if (host->images[kind].disk)
+			sim_disk_free(host->images[kind].disk);
+		host->images[kind].disk = NULL;
+	}
+}
+
 void site_free(struct sim_site *site)
 {
 	if (!site)
 		return;
 	site_drop_maybes(site);
 	history_fini(&site->now);
-	history_fini(&site->backup_history);
+	for (int kind = 0; kind < IMAGE_KINDS; kind++)
+		history_fini(&site->images[kind].history);
 	if (site->disk && site->host == site)
 		sim_disk_free(site->disk);
-	if (site->backup)
-		sim_disk_free(site->backup);
+	site_drop_images(site);
 	if (!site->is_shade)
 		etcd_free(site->etcd);
 	free(site->waiting);
@@ -342,6 +351,8 @@ static struct engine_config config_of(struct sim_site *site)
 						 site->etcd ? 0 : sizeof(site->disk_id)),
 				.rules = site->world->rules[site->rule_set],
 				.gates = site->gates,
+				.readable = {.is_moved = site->twin_name[0]},
+				.twin = bytes_of_string(site->twin_name),
 				.is_hub = site->is_hub,
 				.space = site->space.keys,
 				.records = site->space.records,

@@ -94,6 +94,19 @@ void history_copy(const struct history *history, struct history *ret_copy);
 /* What the site had taken in at the revision. */
 const struct known *history_at(const struct history *history, int64_t revision);
 
+enum image_kind {
+	IMAGE_BACKUP,
+	IMAGE_KEPT,  /* the database that was lost or replaced last: losses.h */
+	IMAGE_SPARE, /* used during an exchange */
+	IMAGE_KINDS
+};
+
+struct image {		       /* an earlier state of a site */
+	struct sim_disk *disk; /* or NULL; only a host has it */
+	struct history history;
+	struct actor self;
+};
+
 struct sim_site {
 	struct world *world;
 	unsigned number;
@@ -102,6 +115,7 @@ struct sim_site {
 	 * What belongs to the process stands there, and pointers to the parts here as well. */
 	struct sim_site *host;
 	struct space space;
+	char twin_name[8]; /* empty unless the topology has twins */
 	char space_names[2][16];
 	char watermark_name[16]; /* the file on the disk */
 	bool is_hub;
@@ -124,9 +138,7 @@ struct sim_site {
 	bool is_shade;	   /* the hub has lost the site to another, and has not heard of it */
 
 	struct sim_disk *disk;
-	struct sim_disk *backup; /* or NULL */
-	struct history backup_history;
-	struct actor backup_self;
+	struct image images[IMAGE_KINDS];
 	bool full; /* its disk */
 
 	bool running;
@@ -187,6 +199,8 @@ struct sim_site {
 
 struct sim_site *site_new(struct world *world, unsigned number);
 void site_free(struct sim_site *site);
+/* Frees the disks of all images, so that the site cannot return to them. */
+void site_drop_images(struct sim_site *host);
 /* It lives below a prefix of its own in the store of `host`. */
 void site_keep_at(struct sim_site *site, struct sim_site *host);
 /* Its key of this name; KEYS_MAX: none. */

@@ -75,6 +75,8 @@ static void make_twin(struct world *world, struct chance *chance)
 
 		join(world, chance, i, half + i);
 		world->sites[i]->circle = site->circle = i;
+		snprintf(site->twin_name, sizeof(site->twin_name), "p%u", i % SITES_MAX);
+		memcpy(world->sites[i]->twin_name, site->twin_name, sizeof(site->twin_name));
 		site->is_hub = true;
 		if (world->plan->topology == TOPOLOGY_ETCD) {
 			site_keep_at(site, site);
@@ -96,6 +98,14 @@ unsigned topology_only_peer(const struct world *world, unsigned site)
 				count++;
 			}
 	return count == 1 ? found : SITES_MAX;
+}
+
+bool topology_has_clone(const struct world *world, unsigned circle)
+{
+	for (unsigned i = 0; i < world->site_count; i++)
+		if (world->sites[i]->clone && world->sites[i]->circle == circle)
+			return true;
+	return false;
 }
 
 void topology_make(struct world *world)
@@ -143,4 +153,8 @@ void topology_add_like(struct world *world, unsigned site, unsigned like)
 			if (world->links[i].ends[end] == like)
 				join(world, &chance, site, world->links[i].ends[!end]);
 	world->sites[site]->star = world->sites[like]->star;
+	world->sites[site]->circle = world->sites[like]->circle;
+	world->sites[site]->cluster = world->sites[like]->cluster;
+	memcpy(world->sites[site]->twin_name, world->sites[like]->twin_name,
+	       sizeof(world->sites[site]->twin_name));
 }

@@ -15,6 +15,8 @@ static inline bool topology_has_twins(enum topology topology)
 void topology_make(struct world *world);
 /* Links one more site with the peers of another. */
 void topology_add_like(struct world *world, unsigned site, unsigned like);
+/* Whether one of the sites that share their keys is a clone. */
+bool topology_has_clone(const struct world *world, unsigned circle);
 /* The one site that this one is linked with; SITES_MAX: there are several, or
  * none. */
 unsigned topology_only_peer(const struct world *world, unsigned site);

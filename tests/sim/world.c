@@ -7,6 +7,7 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/etcd.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/losses.h"
 #include "tests/sim/removal.h"
 #include "tests/sim/rule_texts.h"
 #include "tests/sim/settle.h"
@@ -253,7 +254,8 @@ bool world_run(struct plan *plan, struct result *result, FILE *trace)
 		world->chance = chance_of(step->chance, 1);
 		if (!plan->left_out[world->step]) {
 			world_count(world, SEEN_STEPS);
-			if (!removal_step(world, step) && !etcd_step(world, step))
+			if (!removal_step(world, step) && !losses_step(world, step) &&
+			    !etcd_step(world, step))
 				step_do(world, step);
 
 			world_pass(world, step->pause_ms * (plan->slow_links ? 5 : 1));

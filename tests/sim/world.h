@@ -80,6 +80,9 @@
 	X(ENDED, "server ended for want of room", false)                                           \
 	X(RESTORED, "restored from a backup", true)                                                \
 	X(ROLLED_BACK, "set back with its watermark", true)                                        \
+	X(RECOVERED, "database lost and recovered from the peer", false)                           \
+	X(REPLACED, "machine replaced", false)                                                     \
+	X(RETURNED, "database put back", false)                                                    \
 	X(LOST_WRITES, "write lost with a restore", true)                                          \
 	X(JOURNALED, "value that only a journal has", true)                                        \
 	X(READMITTED, "twin that joined again", false)                                             \
@@ -120,7 +123,7 @@ enum topology {
 	TOPOLOGY_TREE,
 	TOPOLOGY_MESH,
 	TOPOLOGY_RANDOM,
-	TOPOLOGY_TWIN,	/* a hub with an engine for each site over one store; only when asked for */
+	TOPOLOGY_TWIN,	/* a hub with an engine for each site over one store; the default */
 	TOPOLOGY_ETCD,	/* the same, each in an etcd under hubs that come and go: etcd.h */
 	TOPOLOGY_BOXES, /* two boxes of one site: boxes/; only when asked for */
 	TOPOLOGIES
@@ -151,6 +154,11 @@ enum step_kind {
 	STEP_LEAP,
 	STEP_COMPARE,
 	STEP_RESTART, /* stop and start at once */
+	/* The rest occur only with twins. */
+	STEP_REMOVE, /* removal.h */
+	STEP_LOSE,   /* these three: losses.h */
+	STEP_REPLACE,
+	STEP_RETURN,
 	STEP_KINDS
 };
 
@@ -176,7 +184,7 @@ struct plan {
 	unsigned count;
 };
 
-/* Everything follows from the seed; TOPOLOGIES: the topology, too. */
+/* Everything follows from the seed.  With TOPOLOGIES, it also selects one without twins. */
 void plan_make(struct plan *plan, uint64_t seed, enum topology topology);
 
 /* --- the run
