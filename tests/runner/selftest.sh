@@ -203,6 +203,8 @@ table 'a soak - alone 1 -' 'b soak - alone 1 -' 'c soak - alone 1 -'
 hangs='THEN=exec sleep 600'
 ok "the soak stops a part after PART_MINUTES, and all at its end" ends 0 MINUTES=6 PART_MINUTES=4 "$hangs" "${soak[@]}"
 ok "the first is partly run, and the others keep their turn" prints 'partly-run not-run not-run' results
+ok "such parts do not block a release" ends 0 tests/runner/soak_check.sh
+ok "and do not count as passed" said '^0 passed, 0 failed'
 ok "a failure before the stop counts" ends 1 TEST_PARTS=b MINUTES=4 'THEN=echo FAILED; exec sleep 600' "${soak[@]}"
 ok "a partial run does not clear it" ends 0 TEST_PARTS=b MINUTES=2 "$hangs" "${soak[@]}"
 ok "nor does a skipped one" ends 0 'TEST_PARTS=b c' 'THEN=exit 77' "${soak[@]}"
