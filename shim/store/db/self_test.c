@@ -155,14 +155,26 @@ static bool prepare_statements(struct self_test *test)
 	return is_good;
 }
 
-static bool commit(struct self_test *test)
+static bool insert_values(struct self_test *test, int first, int end)
 {
 	bool is_good = run(test, "BEGIN IMMEDIATE");
 
-	for (int row = 0; row < VALUE_COUNT && is_good; row++)
+	for (int row = first; row < end && is_good; row++)
 		is_good = insert_value(test, row);
-	return is_good && run(test, "SAVEPOINT s; DELETE FROM log; ROLLBACK TO s; COMMIT") &&
+	return is_good && run(test, "SAVEPOINT s; DELETE FROM log; ROLLBACK TO s; COMMIT");
+}
+
+static bool commit(struct self_test *test)
+{
+	return insert_values(test, 0, VALUE_COUNT / 2) &&
 	       require(test, test->memory.wal.is_synced, "it does not sync the WAL");
+}
+
+/* A sync would flush the buffer of wal_gather.h, and so hide a commit that stays in it. */
+static bool commit_without_sync(struct self_test *test)
+{
+	return run(test, "PRAGMA synchronous=OFF") &&
+	       insert_values(test, VALUE_COUNT / 2, VALUE_COUNT);
 }
 
 static bool read_values(struct self_test *test)
@@ -209,6 +221,7 @@ static const struct {
 	{create, "creating a test database"},
 	{prepare_statements, "preparing SQL statements"},
 	{commit, "committing a transaction"},
+	{commit_without_sync, "committing a transaction without a sync"},
 	{read_values, "recovering values from the WAL"},
 	{checkpoint, "checkpointing the WAL"},
 	{read_values, "reading values"},

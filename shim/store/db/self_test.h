@@ -2,8 +2,9 @@
 /* self_test.h - checks that the linked SQLite library behaves as the store requires.
  *
  * A package upgrade can replace the library under an installed kedge.  Without this test, an
- * incompatible library would look like corrupt data, or would corrupt it.  The test commits,
- * recovers, checkpoints and reads a small database through kedge's VFS, entirely in memory.
+ * incompatible library would look like corrupt data, or would corrupt it.  The test commits
+ * with and without a sync, recovers, checkpoints and reads a small database through kedge's VFS,
+ * entirely in memory.
  *
  * Threads: conn.c runs it once, before the process opens any database.
  * Errors: nothing is logged. */

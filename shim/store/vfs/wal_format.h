@@ -17,6 +17,17 @@
 #define FRAME_SALT_OFFSET 8
 #define FRAME_SUM_OFFSET 16
 
+/* A word of the WAL index: https://www.sqlite.org/walformat.html, section 2.1. */
+#define INDEX_FORMAT 3
+
+union index_format {
+	uint32_t word;
+	struct {
+		uint8_t is_initialized, is_big_endian;
+		uint16_t page_bytes; /* 1 stands for 65536 */
+	};
+};
+
 /* All numbers in SQLite's files are big endian. */
 static inline uint32_t load_be32(const uint8_t *from)
 {

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 
 static struct wal_gather *gather_of(sqlite3_file *file)
 {
@@ -16,65 +17,103 @@ static struct wal_gather *gather_of(sqlite3_file *file)
 
 /* --- the buffer ------------------------------------------------------------------------------- */
 
+static int write_range(struct wal_gather *own, int first, int end)
+{
+	return first < end ? wal_stride_write(&own->stride, own->real, own->bytes + first,
+					      end - first, own->offset + first)
+			   : SQLITE_OK;
+}
+
+static void discard(struct wal_gather *own)
+{
+	own->count = own->gap_start = own->gap_end = 0;
+}
+
 /* A failed write is not retried, because SQLite rolls back the transaction. */
 static int flush(struct wal_gather *own)
 {
-	int count = own->count;
+	int code = write_range(own, 0, own->gap_start);
 
-	own->count = 0;
-	return count ? wal_stride_write(&own->stride, own->real, own->bytes, count, own->offset)
-		     : SQLITE_OK;
+	if (code == SQLITE_OK)
+		code = write_range(own, own->gap_end, own->count);
+	discard(own);
+	return code;
 }
 
-static bool follows(const struct wal_gather *own, int size, sqlite3_int64 offset)
+/* Buffers a write that continues the buffer, begins a gap, or fills the gap from its start.  An
+ * empty buffer begins with the write's frame, which leaves space for a header that comes later. */
+static bool add(struct wal_gather *own, const void *from, int size, sqlite3_int64 offset)
 {
-	return offset == own->offset + own->count && size <= GATHER_BYTES_MAX - own->count;
+	const bool has_gap = own->gap_start < own->gap_end;
+	sqlite3_int64 at;
+
+	if (!own->count)
+		own->offset = wal_progress_frame_start(&own->progress, offset);
+	at = offset - own->offset;
+	if (!own->gathers || at + size > GATHER_BYTES_MAX)
+		return false;
+	if (has_gap && at == own->gap_start && at + size <= own->gap_end) {
+		own->gap_start += size;
+	} else if (!has_gap && at > own->count) {
+		own->gap_start = own->count;
+		own->gap_end = (int)at;
+	} else if (at != own->count) {
+		return false;
+	}
+	if (own->gap_start == own->gap_end)
+		own->gap_start = own->gap_end = 0;
+	memcpy(own->bytes + at, from, (size_t)size);
+	own->count = MAX(own->count, (int)at + size);
+	return true;
+}
+
+/* A write never overtakes buffered data that it may overlap. */
+static int add_or_write(struct wal_gather *own, const void *from, int size, sqlite3_int64 offset)
+{
+	int code;
+
+	if (add(own, from, size, offset))
+		return SQLITE_OK;
+	code = flush(own);
+	if (code != SQLITE_OK || add(own, from, size, offset))
+		return code;
+	return wal_stride_write(&own->stride, own->real, from, size, offset);
 }
 
 static int gather_write(sqlite3_file *file, const void *from, int size, sqlite3_int64 offset)
 {
 	struct wal_gather *own = gather_of(file);
-	bool is_last = own->commits;
-	int code = own->count && !follows(own, size, offset) ? flush(own) : SQLITE_OK;
-	uint32_t pages = size == FRAME_HEADER_BYTES ? frame_pages_after(from) : 0;
+	const struct frame_header *commit = &own->progress.commit;
+	int code;
 
-	if (code != SQLITE_OK)
-		return code;
 	if (own->is_refused)
 		return SQLITE_FULL;
+	assert(own->gathers || !own->count);
 	pulse_note_access(size);
-	if (pages) {
-		own->pages = pages;
-		wal_undo_note(&own->undo, from, offset);
+	if (wal_progress_note(&own->progress, from, size, offset)) {
+		own->pages = frame_pages_after(commit->bytes);
+		wal_undo_note(&own->undo, commit->bytes, commit->offset);
 	}
-	/* A write never overtakes buffered frames. */
-	assert(!own->count || (own->gathers && follows(own, size, offset)));
-	if (!own->gathers || size > GATHER_BYTES_MAX)
-		return wal_stride_write(&own->stride, own->real, from, size, offset);
-	if (!own->count)
-		own->offset = offset;
-	memcpy(own->bytes + own->count, from, (size_t)size);
-	own->count += size;
-	own->commits = pages;
-	if (!is_last)
-		return SQLITE_OK;
-	own->gathers = false; /* later writes only fix checksums or pad a sector */
-	return flush(own);
+	code = add_or_write(own, from, size, offset);
+	if (!wal_progress_may_be_complete(&own->progress))
+		return code;
+	own->gathers = false;
+	return code == SQLITE_OK ? flush(own) : code;
 }
 
 void wal_gather_begin(struct wal_gather *own, const volatile uint32_t *index)
 {
 	wal_undo_begin(&own->undo, index);
+	wal_progress_begin(&own->progress, index);
 	if (!own->bytes)
 		own->bytes = malloc(GATHER_BYTES_MAX);
 	own->gathers = own->bytes != NULL;
-	own->commits = false;
 }
 
 void wal_gather_end(struct wal_gather *own)
 {
 	own->gathers = false;
-	own->count = 0;
+	discard(own);
 	if (wal_undo_end(&own->undo, own->real))
 		own->stride.length = 0;
 }

@@ -2,8 +2,9 @@
 /* wal_gather.h - writes the frames of a transaction to SQLite's WAL with one system call.
  *
  * SQLite writes the header and the page of each frame separately, which makes six calls for a put
- * of three pages.  This module buffers the frames until the commit frame arrives.  When SQLite's
- * write of that frame returns, the whole transaction is in the file, whether or not a sync follows.
+ * of three pages.  This module buffers the frames until the transaction may be complete
+ * (wal_progress.h), and passes all later writes through.  So in whatever order SQLite writes, the
+ * whole transaction is in the file when its last write returns, whether or not a sync follows.
  * Other connections can then read it through their own file handles.
  *
  * Only the holder of the WAL's write lock has buffered data.  Data that remains when the lock is
@@ -19,6 +20,7 @@
 #define SHIM_STORE_VFS_WAL_GATHER_H
 
 #include "shim/store/vfs/checkpoint_io.h"
+#include "shim/store/vfs/wal_progress.h"
 #include "shim/store/vfs/wal_stride.h"
 #include "shim/store/vfs/wal_undo.h"
 
@@ -34,16 +36,17 @@ struct wal_gather {
 	struct wal_gather **place; /* the database file's pointer to this WAL */
 	uint8_t *bytes;		   /* the buffer, allocated at the first write lock */
 	sqlite3_int64 offset;	   /* the file offset of the buffer */
-	int count;
+	int count;		   /* the used length of the buffer, including the gap */
+	int gap_start, gap_end;	   /* a part that SQLite has not written yet; both 0: none */
 	uint32_t pages; /* the database's size after this connection's last commit, or 0 */
+	struct wal_progress progress;
 	struct wal_stride stride;
 	struct wal_undo undo;
 	struct checkpoint_io *run; /* set while this connection runs a checkpoint */
 	int read_error;		   /* set while a checkpoint must fail (wal_verify.h) */
 	bool is_durable;	   /* this connection has synced the WAL */
-	bool gathers;		   /* true from the write lock to the commit frame */
+	bool gathers;		   /* from the write lock until a commit may be complete */
 	bool is_refused;	   /* the writes of this transaction fail as on a full disk */
-	bool commits;		   /* the next page belongs to the commit frame */
 };
 
 /* Opens a WAL in memory that has room for a struct wal_gather and the system's file. */

@@ -13,21 +13,12 @@
 #define FRAMES_PER_READ 16
 
 /* Words of the WAL index: https://www.sqlite.org/walformat.html, section 2. */
-#define INDEX_FORMAT 3
 #define INDEX_SALTS 8
 #define INDEX_CHECKPOINTED 24
 #define INDEX_CHECKPOINT_END 32
 #define INDEX_PAGES 34
 #define REGION_PAGE_WORDS 4096
 #define REGION_BYTES 32768
-
-union index_format {
-	uint32_t word;
-	struct {
-		uint8_t is_initialized, is_big_endian;
-		uint16_t page_bytes;
-	};
-};
 
 /* Frames count from 0.  Returns 0 if the index cannot be read. */
 static uint32_t indexed_page(sqlite3_file *database, uint32_t frame)

@@ -36,7 +36,7 @@ stop TERM
 check "snapshot save" "$kedge" snapshot save "$work/snapshot" --data-dir "$work/data"
 check "export" "$kedge" export "$work/kine.db" --data-dir "$work/data"
 
-for fault in no-threads no-vfs no-reserve no-wal no-sync wrong-bytes false-corruption hides-errors; do
+for fault in no-threads no-vfs no-reserve no-wal no-sync loses-unsynced wrong-bytes false-corruption hides-errors; do
 	check "serve with $fault" refuses "$fault" serve "${serve_flags[@]}"
 done
 while read -r command; do

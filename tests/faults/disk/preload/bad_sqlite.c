@@ -45,6 +45,7 @@ static void replace(char *sql, const char *old, const char *new)
 int sqlite3_exec(sqlite3 *db, const char *sql, int (*callback)(void *, int, char **, char **),
 		 void *context, char **ret_message)
 {
+	static bool is_unsynced;
 	char *changed = strdup(sql);
 	int code;
 
@@ -52,6 +53,9 @@ int sqlite3_exec(sqlite3 *db, const char *sql, int (*callback)(void *, int, char
 		replace(changed, "synchronous=FULL", "synchronous=OFF ");
 	if (is("no-wal"))
 		replace(changed, "journal_mode=WAL", "journal_mode    ");
+	is_unsynced |= strstr(sql, "synchronous=OFF") != NULL;
+	if (is("loses-unsynced") && is_unsynced)
+		replace(changed, "s; COMMIT", "s        ");
 	code = REAL(sqlite3_exec)(db, changed, callback, context, ret_message);
 	free(changed);
 	return code;
