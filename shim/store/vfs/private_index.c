@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 /* See https://www.sqlite.org/walformat.html, sections 2.2 and 2.3. */
@@ -28,10 +29,11 @@ static struct {
 	atomic_bool is_on;
 	atomic_bool lacks_file; /* not even an empty -shm file could be created */
 	struct sigaction previous;
+	int regions_per_map; /* more than 1 if a memory page is larger than a region */
 	int fd; /* 0: not open.  It stays open, because a close would release SQLite's locks. */
 	int connections; /* guarded by `lock`, which is also needed to add a region */
 	void *_Atomic regions[REGIONS_MAX];
-	bool is_remapped[REGIONS_MAX]; /* guarded by is_remapping */
+	bool is_remapped[REGIONS_MAX]; /* by a map's first region; guarded by is_remapping */
 } own;
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -54,6 +56,21 @@ static bool is_in_index(const void *address)
 	return false;
 }
 
+/* SQLite maps whole memory pages, so the regions of one page can only be remapped together.
+ * Remapping a page twice would discard its private changes. */
+static bool remap_region(int region)
+{
+	const int first = region - region % own.regions_per_map;
+	char *start = (char *)own.regions[region] - (size_t)(region - first) * REGION_BYTES;
+
+	if (!own.is_remapped[first])
+		own.is_remapped[first] =
+			mmap(start, (size_t)own.regions_per_map * REGION_BYTES,
+			     PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_FIXED, file_descriptor(),
+			     (off_t)first * REGION_BYTES) != MAP_FAILED;
+	return own.is_remapped[first];
+}
+
 /* A private mapping has the same content, so other threads can continue meanwhile.  The header is
  * in the first region, so other processes never see a commit without its entries. */
 static bool remap(void)
@@ -64,11 +81,7 @@ static bool remap(void)
 		;
 	own.is_on = true;
 	for (int i = 0; i < REGIONS_MAX && ok; i++)
-		if (own.regions[i] && !own.is_remapped[i])
-			ok = own.is_remapped[i] =
-				mmap(own.regions[i], REGION_BYTES, PROT_READ | PROT_WRITE,
-				     MAP_PRIVATE | MAP_FIXED, file_descriptor(),
-				     (off_t)i * REGION_BYTES) != MAP_FAILED;
+		ok = !own.regions[i] || remap_region(i);
 	atomic_flag_clear(&is_remapping);
 	return ok;
 }
@@ -112,6 +125,7 @@ void private_index_begin(const char *data_dir, const char *name, bool is_private
 		return;
 	snprintf(own.path, sizeof(own.path), "%s-shm", own.db_path);
 	own.is_on = own.is_on_heap = is_private;
+	own.regions_per_map = (int)howmany(sysconf(_SC_PAGESIZE), REGION_BYTES);
 	sigaction(SIGBUS, &action, &own.previous);
 }
 
@@ -146,12 +160,13 @@ void private_index_detach(void)
 	pthread_mutex_lock(&lock);
 	own.connections--;
 	for (int i = 0; i < REGIONS_MAX && !own.connections; i++) {
+		if (own.is_remapped[i]) /* Writing only if needed keeps the tables out of memory. */
+			own.is_remapped[i] = false;
 		if (!own.regions[i])
 			continue;
 		if (own.is_on_heap)
 			free(own.regions[i]);
 		own.regions[i] = NULL;
-		own.is_remapped[i] = false;
 	}
 	if (!own.connections && own.fd > 0) {
 		close(own.fd);

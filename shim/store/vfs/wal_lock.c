@@ -58,13 +58,17 @@ static bool has_begun_anew(const struct wal_lock *own)
  * holes, and a write to one ends the process with SIGBUS if the disk is full. */
 static bool fill_holes(const struct wal_lock *own, volatile void *memory, int size)
 {
+	/* A region can begin within a memory page, which madvise() does not accept. */
+	const uintptr_t before = (uintptr_t)memory % (uintptr_t)sysconf(_SC_PAGESIZE);
 	char path[PATH_MAX];
 	struct stat status;
 
 	snprintf(path, sizeof(path), "%s-shm", own->path);
 	return stat(path, &status) || status.st_blksize >= 4096 ||
 	       status.st_blocks * 512 >= status.st_size ||
-	       !syscall(SYS_madvise, memory, (size_t)size, POPULATE_WRITE) || errno != EFAULT;
+	       !syscall(SYS_madvise, (uintptr_t)memory - before, before + (size_t)size,
+			POPULATE_WRITE) ||
+	       errno != EFAULT;
 }
 
 int wal_lock_map(struct wal_lock *own, sqlite3_file *file, int region, int size, int extend,
