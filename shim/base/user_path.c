@@ -183,3 +183,10 @@ bool user_path_set_aside(const char *path)
 	}
 	return fail(EEXIST);
 }
+
+char *user_path_join(char ret_path[PATH_MAX], const char *directory, const char *name)
+{
+	if (snprintf(ret_path, PATH_MAX, "%s/%s", directory, name) >= PATH_MAX)
+		ret_path[0] = 0;
+	return ret_path;
+}

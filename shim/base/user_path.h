@@ -46,5 +46,9 @@ bool user_path_set_aside(const char *path);
 
 /* The directory that contains the path: ret_directory or a constant. */
 const char *user_path_directory(const char *path, char ret_directory[PATH_MAX]);
+/* Returns ret_path.  A path that is too long becomes empty, and so names no file. */
+char *user_path_join(char ret_path[PATH_MAX], const char *directory, const char *name);
+/* The same in memory that lives until the enclosing block ends. */
+#define PATH_IN(directory, name) user_path_join((char[PATH_MAX]){0}, directory, name)
 
 #endif

@@ -12,6 +12,7 @@
 #include "shim/store/files/adopt.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/new_data.h"
+#include "shim/store/files/saved_db.h"
 #include "shim/store/files/seen.h"
 #include "shim/store/wait_mark.h"
 
@@ -314,6 +315,18 @@ static enum err open_remains(struct rebuild *rebuild)
 	return e || need == ADOPT_LAYOUT ? e : check_format(rebuild);
 }
 
+/* The copy that the server saved at its last stop has more than a repair could recover. */
+static enum err use_saved_copy(const struct rebuild_options *options, char *problem)
+{
+	if ((options->is_dry_run || !options->is_automatic) && saved_db_is_due(options->data_dir))
+		return problem_say(
+			problem, ERR_MALFORMED,
+			STORE_DB_NAME
+			" is missing, but the server saved it at its last "
+			"stop. Nothing was changed. Start the server, which uses that copy");
+	return options->is_dry_run ? ERR_OK : saved_db_put_back(options->data_dir, problem);
+}
+
 static enum err run(struct rebuild *rebuild)
 {
 	struct row_plan *plan = &rebuild->plan;
@@ -370,6 +383,8 @@ enum err rebuild_database(const struct rebuild_options *options, struct check_re
 	if (!given_out)
 		report->out = open_memstream(&rebuild.findings, &rebuild.findings_size);
 	e = datadir_lock(options->data_dir, &lock_fd, problem);
+	if (!e)
+		e = use_saved_copy(options, problem);
 	if (!e)
 		e = run(&rebuild);
 	if (e && !problem[0])

@@ -30,6 +30,7 @@
 #include "shim/pair/forward/forward.h"
 #include "shim/pair/pair.h"
 #include "shim/rpc/wait_queue_key.h"
+#include "shim/store/files/saved_db.h"
 #include "shim/store/vfs/private_index.h"
 #include "sync/link/proxy.h"
 
@@ -206,7 +207,8 @@ static int run(struct program *program)
 	self_check_init(&program->self_check);
 	lockout_init(&program->lockout, &program->config, &program->rpc, &clock_system);
 	private_index_allow(program->config.data_dir);
-	if (!serve_start(program)) {
+	if (saved_db_lock_and_put_back(program->config.data_dir, program->problem) ||
+	    !serve_start(program)) {
 		log_error("failed to start etcd", LOG_STRING("error", program->problem));
 		systemd_notify(&program->systemd, "STATUS=%s", program->problem);
 		last_failure_save(program->problem);

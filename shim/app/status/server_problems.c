@@ -100,7 +100,8 @@ static const char *database_remedy(const struct program *program, const struct s
 	static const char take_other_copy[] =
 		"Do not stop this member yet: it may have the only copy open. Put the file back. "
 		"If you cannot, wait until `kedge pair status` shows `in sync`, and run "
-		"`systemctl restart kedge` here. This member then copies the other member's "
+		"`systemctl restart kedge` here. This member then uses the copy that it saves when "
+		"it stops, or the other member's "
 		"database. If the other member is lost, or does not get in sync, see the manual's "
 		"how-to/repair-data.md.";
 	const char *rescue = data_file_find(STORE_DB_NAME)->if_missing;

@@ -30,6 +30,7 @@ const struct data_file data_files[] = {
 	{"kedge.lock", DAMAGE_HARMLESS, .flags = FILE_WATCHED | FILE_WRITTEN},
 	{"kedge.loss", DAMAGE_REPORTED, .flags = FILE_WATCHED},
 	{"kedge.seen", .damage = DAMAGE_HARMLESS},
+	{"kedge.saved", .damage = DAMAGE_HARMLESS},
 	{"kedge.users", .damage = DAMAGE_HARMLESS},
 	{"kedge.repairs", .damage = DAMAGE_HARMLESS},
 	{"kedge.crashes", .damage = DAMAGE_HARMLESS},

@@ -5,6 +5,7 @@
 #include "shim/base/log.h"
 #include "shim/base/user_path.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/saved_db.h"
 #include "shim/store/files/set_aside.h"
 
 #include <errno.h>
@@ -79,17 +80,26 @@ static int copy_file(int from, const char *directory, const char *name)
 	return error;
 }
 
-/* The WAL is first, because the database without it would look complete. */
-static enum err copy_files(const struct deleted_db *deleted, const char *directory, char *problem)
+static enum err save_file(int from, const char *directory, const char *name, char *problem)
 {
-	int error = mkdir(directory, 0700) ? errno : 0;
+	int error = copy_file(from, directory, name);
 
-	if (!error && deleted->wal >= 0)
-		error = copy_file(deleted->wal, directory, STORE_DB_NAME "-wal");
-	if (!error)
-		error = copy_file(deleted->database, directory, STORE_DB_NAME);
 	return error ? problem_say(problem, ERR_STORAGE, "%s", strerror(error))
 		     : datadir_sync(directory, problem);
+}
+
+/* The database is last, because it would look complete without its WAL. */
+static enum err copy_files(const struct deleted_db *deleted, const char *data_dir,
+			   const char *directory, char *problem)
+{
+	enum err e = ERR_OK;
+
+	if (mkdir(directory, 0700))
+		return problem_say(problem, ERR_STORAGE, "%s", strerror(errno));
+	saved_db_record(data_dir, directory);
+	if (deleted->wal >= 0)
+		e = save_file(deleted->wal, directory, STORE_DB_NAME "-wal", problem);
+	return e ? e : save_file(deleted->database, directory, STORE_DB_NAME, problem);
 }
 
 void deleted_db_save(struct deleted_db *deleted, const char *data_dir)
@@ -99,13 +109,14 @@ void deleted_db_save(struct deleted_db *deleted, const char *data_dir)
 	if (deleted->database < 0)
 		return;
 	if (set_aside_path(data_dir, "former", directory, problem) ||
-	    copy_files(deleted, directory, problem))
+	    copy_files(deleted, data_dir, directory, problem))
 		log_error("the database was deleted while the server was running, and it cannot be "
 			  "saved",
 			  LOG_STRING("error", problem));
 	else
 		log_warn("the database was deleted while the server was running, so kedge has "
-			 "saved it. To use it again, see the manual's how-to/repair-data.md",
+			 "saved it. The next start uses this copy if " STORE_DB_NAME
+			 " is still missing",
 			 LOG_STRING("directory", directory));
 	close(deleted->database);
 	if (deleted->wal >= 0)

@@ -2,7 +2,8 @@
 /* deleted_db.h - saves a database that was deleted while the server had it open.
  *
  * The open file may be the only copy, and the kernel discards it when the server closes it.  So a
- * server that stops copies the file and its WAL to kedge.db.former-N/.  A crash still loses them.
+ * server that stops copies the file and its WAL to kedge.db.former-N/, from where the next start
+ * takes them (saved_db.h).  A crash still loses them.
  *
  * Ownership: deleted_db_open() .. deleted_db_save().  Threads: the owner of the stopped store.
  * Errors: only a line in the log. */

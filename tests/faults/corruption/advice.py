@@ -60,11 +60,9 @@ class Operator:
         return "does not get in sync" in text and self.rescue(member)
 
     def rescue(self, member):
-        """The manual's steps for a deleted database file, which a leader cannot copy to a corrupt follower."""
+        """A leader cannot copy a deleted database to a corrupt follower. Its next start uses the saved copy."""
         member.stop()
         member.delete_database()
-        for path in max(member.directory.glob("kedge.db.former-*")).iterdir():
-            path.rename(member.directory / path.name)
         self.commands.append("the rescue of a deleted database")
         return True
 

@@ -7,6 +7,7 @@ acknowledged write may be lost, and the server must stay the same site, hub or m
 """
 import contextlib
 import fcntl
+import shutil
 import sys
 
 from lib import put_files_back
@@ -131,19 +132,61 @@ def with_another_problem(site):
                 0 <= text.find("Do not stop the server yet") < text.find("systemctl restart kedge"))
 
 
-def stopped_anyway(site, lost):
-    """The operator does not follow the advice, and later takes the files that the server has saved."""
+def stopped_anyway(site, lost, role="site"):
+    """The operator does not follow the advice. No peer has the newest writes."""
+    hub, shop = (None, single(site)) if role == "single" else hub_and_site(site)
+    server, other = (hub, shop) if role == "hub" else (shop, hub)
+    if other:
+        shop.put(PREFIX + "synced")
+        eventually("the site syncs", lambda: values(hub, TWIN + PREFIX))
+        other.stop()
+    delete_database(server, lost.split(","))
+    server.stop()
+    require("a repair names the better choice", "Start the server" in server.command("repair", "--accept-loss").stderr)
+    server.start()
+    require("the server has all keys", {BEFORE, AFTER, LOCAL} <= server.keys())
+    if other:
+        other.start()
+        becomes_healthy(other)
+        eventually("both sides agree", lambda: values(shop, PREFIX) == values(hub, TWIN + PREFIX))
+        require("and keep all keys", {BEFORE, AFTER, LOCAL} <= server.keys())
+    becomes_healthy(server)
+    server.stop()
+    require("no copy is left, and an ordinary stop saves none", not list(server.directory.glob("kedge.db.*")))
+
+
+def stop_without_database(server):
+    server.put(BEFORE)
+    (server.directory / "kedge.db").unlink()
+    server.put(AFTER)
+    server.stop()
+
+
+def copy_is_unwanted(site, why):
+    server = single(site)
+    server.put(LOCAL)
+    if why == "restored":
+        server.must("snapshot", "save", site.directory / "backup.db")
+    stop_without_database(server)
+    if why == "restored":
+        server.must("snapshot", "restore", site.directory / "backup.db", "--replace")
+        (site.directory / "backup.db").unlink()  # It would make the start wait for an operator.
+    else:
+        (server.directory / "kedge.seen").unlink()
+    server.delete_database()
+    server.start()
+    require("the server does not use the copy", AFTER not in server.keys())
+    require("but keeps it", (server.directory / "kedge.db.former-1/kedge.db").exists())
+
+
+def copy_is_moved_away(site):
     hub, shop = hub_and_site(site)
-    delete_database(shop, lost.split(","))
-    shop.stop()
-    shop.delete_database()
-    for path in (shop.directory / "kedge.db.former-1").iterdir():
-        path.rename(shop.directory / path.name)
+    shop.put(PREFIX + "synced")
+    eventually("the site syncs", lambda: values(hub, TWIN + PREFIX))
+    stop_without_database(shop)
+    (shop.directory / "kedge.db.former-1").rename(site.directory / "away")
     shop.start()
-    require("the site has all keys", {BEFORE, AFTER, LOCAL} <= shop.keys())
-    becomes_healthy(hub, shop)
-    shop.stop()
-    require("an ordinary stop saves nothing", not (shop.directory / "kedge.db.former-2").exists())
+    eventually("the site recovers from its hub", lambda: PREFIX + "synced" in shop.keys())
 
 
 def leader_whose_follower_is_lost(site):
@@ -162,27 +205,50 @@ def leader_whose_follower_is_lost(site):
 
 
 def leader_is_restarted_anyway(site):
-    """Both starting the follower and a promotion would drop writes that the saved database has."""
     leader, follower = site.create(witness=True)
     follower.stop()
     leader.becomes("leads alone")
-    delete_database(leader)
-    leader.stop()
+    stop_without_database(leader)
     leader.start()
-    eventually("the advice begins with the saved database",
-               lambda: any(condition["do"].startswith("First check whether `kedge.db.former-1`")
-                           for condition in leader.status().get("conditions", [])))
+    leader.becomes("leads alone")
+    follower.start()
+    site.serves("old", BEFORE, AFTER)
+    site.reports_nothing()
+
+
+def follower_is_restarted_anyway(site):
+    leader, follower = site.create(witness=True)
+    stop_without_database(follower)
+    leader.put(LOCAL)
+    follower.start()
+    site.lead(follower)
+    site.serves("old", BEFORE, AFTER, LOCAL)
+    site.reports_nothing()
+
+
+def leader_ignores_its_copy(site):
+    """Both starting the follower and a promotion would drop writes that the saved database has."""
+    def advises(text):
+        return any(condition["do"].startswith(text) for condition in leader.status().get("conditions", []))
+
+    leader, follower = site.create(witness=True)
+    follower.stop()
+    leader.becomes("leads alone")
+    stop_without_database(leader)
+    (leader.directory / "kedge.saved").unlink()
+    leader.start()
+    eventually("the advice begins with the saved database", lambda: advises("First check whether `kedge.db.former-1`"))
     leader.stop()
-    for path in leader.directory.glob("kedge.db-*"):
-        path.unlink()
+    leader.delete_database()
     for path in (leader.directory / "kedge.db.former-1").iterdir():
-        path.rename(leader.directory / path.name)
+        shutil.copy(path, leader.directory)
     leader.start()
+    eventually("the advice is now the promotion", lambda: advises("If you have put back"))
     eventually("the member leads", lambda: not leader.command("pair", "promote", "--force").returncode
                or leader.role() == "leads alone")
     follower.start()
     site.in_sync()
-    site.serves("old", BEFORE, AFTER, LOCAL)
+    site.serves("old", BEFORE, AFTER)
 
 
 def leader_whose_follower_returns(site):
@@ -195,14 +261,14 @@ def leader_whose_follower_returns(site):
     site.in_sync()
     leader.stop()
     leader.start()
-    eventually("the member has a database again", lambda: leader.role() == "follows")
     site.serves("old", BEFORE, AFTER, LOCAL)
-    follower.must("pair", "acknowledge")
     becomes_healthy(leader, follower)
 
 
 SCENARIOS = """in_an_outage:site in_an_outage:hub in_an_outage:site:kedge.db,kedge.db-wal,kedge.db-shm
     replaced replaced:moved all_files_replaced keeps_its_lock with_another_problem
-    stopped_anyway:kedge.db stopped_anyway:kedge.db,kedge.db-wal,kedge.db-shm
+    stopped_anyway:kedge.db stopped_anyway:kedge.db,kedge.db-wal,kedge.db-shm stopped_anyway:kedge.db:hub
+    stopped_anyway:kedge.db:single copy_is_unwanted:reset copy_is_unwanted:restored copy_is_moved_away
+    follower_is_restarted_anyway leader_ignores_its_copy
     leader_whose_follower_is_lost leader_is_restarted_anyway leader_whose_follower_returns""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
