@@ -77,6 +77,8 @@ struct rebuild_options {
 	bool is_automatic;
 	/* The verifier has found damage, which the kernel's cache may hide from the repair. */
 	bool is_confirmed;
+	/* Whether the rows of a snapshot could harm a peer of sync.  May be NULL. */
+	bool (*is_too_old)(const char *data_dir, const char *snapshot);
 	/* Called with the finished database in an open transaction, if the losses are accepted,
 	 * also in a dry run.  It may read and change anything.  An error ends the repair. */
 	enum err (*finish)(void *context, const struct rebuild *rebuild, struct conn *target,

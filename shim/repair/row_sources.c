@@ -17,6 +17,19 @@ static int64_t count_damaged(const struct catalog *log)
 	return count;
 }
 
+static enum err check_age(const struct rebuild_options *options, const struct rebuild_donor *given,
+			  char *problem)
+{
+	if (given->is_peer || !options->is_too_old ||
+	    !options->is_too_old(options->data_dir, given->path))
+		return ERR_OK;
+	return problem_say(
+		problem, ERR_MALFORMED,
+		"%.200s has no record of this site's sync, so it could bring back deleted "
+		"objects, also at the hub. Repeat the command without it",
+		given->path);
+}
+
 static enum err add_donor(struct row_plan *plan, const struct rebuild_donor *given, char *problem)
 {
 	struct donor *donor = &plan->donors[plan->donor_count];
@@ -24,7 +37,9 @@ static enum err add_donor(struct row_plan *plan, const struct rebuild_donor *giv
 
 	if (plan->donor_count == DONORS_MAX)
 		return ERR_OK;
-	e = donor_open(donor, given, plan->options->data_dir, plan->own, problem);
+	e = check_age(plan->options, given, problem);
+	if (!e)
+		e = donor_open(donor, given, plan->options->data_dir, plan->own, problem);
 	if (e && (given->is_required || e == ERR_NOMEM))
 		return e;
 	problem[0] = 0;

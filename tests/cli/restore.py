@@ -10,12 +10,13 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import Skipped, eventually, require  # noqa: E402
-from machines import (PREFIX, TWIN, Etcd, Member, becomes_healthy, hub_and_site, run_all, single,  # noqa: E402
-                      start_hub, status, values)
+from machines import (PREFIX, TWIN, Etcd, Member, becomes_healthy, encode, hub_and_site, run_all,  # noqa: E402
+                      single, start_hub, status, values)
 
 CONTROLLER_KEY = "/registry/serviceaccounts/kube-system/default"
 ROLLOUTS = "/sites.fleet/rollouts/"
 STOPPED = "--peer-is-stopped"
+TOO_OLD = "before this server's first sync"
 
 
 def save(member, name="backup.db"):
@@ -202,18 +203,69 @@ def foreign(site):
     restore(shop, own)
 
 
-def before_the_join(site):
+def before_the_join(site, how):
+    """The snapshot would bring back an object that was deleted after the join."""
     hub, shop = start_hub(site), single(site)
-    shop.put(PREFIX + "old", "x")
+    shop.put(PREFIX + "deleted", configmap("deleted"))
     snapshot = save(shop)
+    shop.stop()
+    shutil.copy(shop.directory / "kedge.db", site.directory / "copy.db")
     hub.invite(shop)
-    shop.stop()
+    restore(shop, snapshot, "--dry-run")  # Nothing has replicated yet.
     shop.start()
+    replicate(shop, hub, "old")
+    shop.call("kv/deleterange", key=encode(PREFIX + "deleted"))
     replicate(shop, hub, "new")
+    for member in hub, shop:
+        member.call("kv/compaction", revision=member.revision(), physical=True)
     shop.stop()
-    restore(shop, snapshot)
-    shop.start()
-    eventually("the site has both objects", lambda: {PREFIX + "old", PREFIX + "new"} <= shop.keys())
+    if how == "by_hand":
+        shop.delete_database()
+        shutil.copy(site.directory / "copy.db", shop.directory / "kedge.db")
+        shop.start()
+        eventually("the server refuses the database", lambda: not shop.is_running())
+        require("and says why", shop.process.returncode == 1 and TOO_OLD in shop.log.read_text())
+    for flags in [], ["--dry-run"], ["--policy", "rollback"]:
+        refuses_restore(shop, snapshot, "kedge leave" if how == "by_hand" else TOO_OLD, *flags)
+    shop.delete_database()
+    refuses_restore(shop, snapshot, "kedge leave")
+    if how == "anyway":
+        shop.must("leave")
+        restore(shop, snapshot)
+        shop.start()
+        require("the server has the snapshot's keys", shop.keys() == {PREFIX + "deleted"})
+        return
+    if how == "no_watermark":
+        (shop.directory / "sync/witness").unlink()
+    shop.start()  # The automatic repair finds the same snapshot on the machine.
+    eventually("the site recovers", lambda: PREFIX + "new" in shop.keys())
+    replicate(shop, hub, "newer")
+    require("the object stays deleted",
+            values(shop, PREFIX).keys() == values(hub, TWIN + PREFIX).keys() == {"old", "new", "newer"})
+
+
+def pair_before_the_join(site):
+    hub = start_hub(site)
+    a, b = site.create()
+    snapshot = save(a)
+    hub.invite(a)
+    site.stop()
+    site.start()
+    replicate(a, hub, "new")
+    eventually("both members are the site", (b.directory / "sync/site.pem").exists)
+    site.stop()
+    for member in a, b:
+        refuses_restore(member, snapshot, TOO_OLD, STOPPED)
+
+
+def replacement_before_the_join(site):
+    """The new machine has never connected, but the twin has the history of the site."""
+    hub, shop = hub_and_site(site)
+    replicate(shop, hub, "old")
+    shop.stop()
+    new = Member(site, "new")
+    new.must("join", hub.ask("site", "replace", "shop", "--address", hub.sync_address)["token"])
+    refuses_restore(new, save(single(site)), TOO_OLD)
 
 
 def replaced_machine(site):
@@ -287,10 +339,37 @@ def paired(site, role, which):
     require("the other side keeps it", other_prefix + "later" in other.keys())
 
 
-def interrupted(site, kind, call):
-    """Kills the restore before each of its system calls of one kind."""
+def kill_at(call, number, member, *words):
+    """Runs a command, and kills it before a system call, unless it makes fewer of that kind."""
     if subprocess.run(["strace", "true"], capture_output=True).returncode:
         raise Skipped("strace does not work here")
+    done = subprocess.run(["strace", "-f", "-o", member.directory.parent / "trace", "-e", f"trace=/^{call}", "-e",
+                           f"inject=/^{call}:signal=KILL:when={number}", member.program, *words,
+                           "--data-dir", member.directory], capture_output=True)
+    require(f"the command succeeds or is killed: {done.stderr}", done.returncode in (0, -9))
+    return done
+
+
+def interrupted_leave(site, call):
+    """A follower that leaves has lost nothing, also if the command has to be repeated."""
+    follower = site.create()[1]
+    site.stop()
+    for number in itertools.count(1):
+        copy = Member(site, f"copy-{number}")
+        shutil.copytree(follower.directory, copy.directory)
+        if not kill_at(call, number, copy, "pair", "leave").returncode:
+            break
+        copy.must("pair", "leave")
+        copy.start()
+        require(f"kill {number} leaves an empty server", not copy.keys())
+        require("that records no loss", not (copy.directory / "kedge.loss").exists())
+        becomes_healthy(copy)
+        copy.stop()
+    require("the command was interrupted", number > 1)
+
+
+def interrupted(site, kind, call):
+    """Kills the restore before each of its system calls of one kind."""
     member = Member(site, "member")
     flags = [STOPPED] if kind == "pair" else []
     if flags:
@@ -302,10 +381,7 @@ def interrupted(site, kind, call):
         member.put("new")
         seen = member.revision()
         member.kill()
-        done = subprocess.run(["strace", "-f", "-o", site.directory / "trace", "-e", f"trace=/^{call}", "-e",
-                               f"inject=/^{call}:signal=KILL:when={number}", site.program, "snapshot", "restore",
-                               snapshot, "--replace", *flags, "--data-dir", member.directory], capture_output=True)
-        require(f"the restore succeeds or is killed: {done.stderr}", done.returncode in (0, -9))
+        done = kill_at(call, number, member, "snapshot", "restore", snapshot, "--replace", *flags)
         member.start()
         state = member.keys(), member.revision() > seen + 1000
         require(f"kill {number} leaves the old state or the new one, not {state}",
@@ -405,11 +481,14 @@ def import_in_place(site):
 if __name__ == "__main__":
     SCENARIOS = ["pair:first", "pair:second", "controllers", "server", "damaged:missing", "damaged:0",
                  "damaged:8192", "site_or_hub:site", "site_or_hub:hub", "foreign", "replaced_machine",
-                 "import_in_place", "before_the_join", "hub_with_placement:--replace",
+                 *(f"before_the_join:{how}" for how in ("restore", "by_hand", "anyway", "no_watermark")),
+                 "pair_before_the_join", "replacement_before_the_join",
+                 "import_in_place", "hub_with_placement:--replace",
                  "hub_with_placement:--keep-history",
                  *(f"paired:{role}:{which}" for role in ("site", "hub") for which in ("leader", "follower")),
                  *(f"lost_identity:{role}" for role in ("site", "hub", "pair")),
                  "emptied_identity", "left_with_a_snapshot", "left_without_running",
+                 *(f"interrupted_leave:{call}" for call in ("rename", "unlink", "pwrite")),
                  *(f"interrupted:{kind}:{call}" for kind in ("single", "pair")
                    for call in ("link", "rename", "unlink", "symlink"))]
     sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

@@ -60,7 +60,8 @@ const struct command data_commands[] = {
 		.details =
 			"With --replace, the snapshot replaces the database of a stopped server,"
 			" which stays the same site, hub or member of a pair. The old database is"
-			" kept in kedge.db.former-N. A snapshot of another site is refused.\n"
+			" kept in kedge.db.former-N. A snapshot of another site is refused, and"
+			" so is one from before the site joined its hub.\n"
 			"Without --replace, the command creates a new data directory.\n"
 			"The restored store gets a higher revision, so that"
 			" clients notice the restore.\n" INPUT_FORMS,

@@ -10,6 +10,7 @@
 #include "shim/repair/install.h"
 #include "shim/snapshot/save.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/saved_db.h"
 #include "shim/store/files/seen.h"
 #include "shim/store/files/set_aside.h"
 
@@ -22,15 +23,9 @@
 #include <unistd.h>
 
 #define WORK_NAME STORE_DB_NAME ".part-restore"
-/* The text lives until the enclosing block ends. */
-#define PATH_IN(directory, name) path_in((char[PATH_MAX]){0}, directory, name)
-
-static char *path_in(char path[PATH_MAX], const char *directory, const char *name)
-{
-	if (snprintf(path, PATH_MAX, "%s/%s", directory, name) >= PATH_MAX)
-		path[0] = 0;
-	return path;
-}
+#define OTHER_USES \
+	"Nothing was changed. To read it, restore it into a new directory. To use it at a site " \
+	"anyway, first run `kedge leave`"
 
 static enum err cannot(const char *verb, const char *path, char *problem)
 {
@@ -53,6 +48,24 @@ static void remove_directory(const char *path)
 
 /* --- the new database ------------------------------------------------------------------------- */
 
+static enum err check_origin(const struct in_place_restore *restore, const char *work,
+			     uint64_t cluster_id, char *problem)
+{
+	const struct origin_comparison origin = origin_compare(restore->data_dir, work);
+
+	/* A snapshot from before the first sync has only the cluster ID in common. */
+	if (origin.is_foreign && (!cluster_id || cluster_id != save_cluster_id(restore->snapshot)))
+		return problem_say(
+			problem, ERR_MALFORMED,
+			"%.150s seems to be a snapshot of another server, whose objects would "
+			"replicate to this one's peers. " OTHER_USES,
+			restore->snapshot);
+	if (origin.lacks_sync)
+		return problem_say(problem, ERR_MALFORMED,
+				   "%.150s " ORIGIN_LACKS_SYNC ". " OTHER_USES, restore->snapshot);
+	return ERR_OK;
+}
+
 /* The revision starts above all that clients have seen, also after an earlier restore. */
 static enum err build(const struct in_place_restore *restore, const char *work, char *problem)
 {
@@ -63,17 +76,7 @@ static enum err build(const struct in_place_restore *restore, const char *work, 
 	how.above_revision = seen.revision;
 	remove_directory(work);
 	e = store_snapshot_restore(restore->snapshot, work, &how, problem);
-	if (e || !origin_is_foreign(restore->data_dir, work))
-		return e;
-	/* A snapshot from before the first connection has only the cluster ID in common. */
-	if (seen.cluster_id && seen.cluster_id == save_cluster_id(restore->snapshot))
-		return ERR_OK;
-	return problem_say(
-		problem, ERR_MALFORMED,
-		"%.150s seems to be a snapshot of another server, whose objects would "
-		"replicate to this one's peers. Nothing was changed. To read it, restore it "
-		"into a new directory. To use it at a site anyway, first run `kedge leave`",
-		restore->snapshot);
+	return e ? e : check_origin(restore, work, seen.cluster_id, problem);
 }
 
 /* --- the old database ------------------------------------------------------------------------- */
@@ -154,6 +157,8 @@ static enum err install(struct in_place_restore *restore, const char *work, char
 	enum err e =
 		install_was_interrupted(data_dir) ? install_replace(data_dir, problem) : ERR_OK;
 
+	if (!e)
+		e = saved_db_put_back(data_dir, problem);
 	if (!e && rename(PATH_IN(work, STORE_DB_NAME), PATH_IN(data_dir, INSTALL_NEW_NAME)))
 		e = cannot("move the database out of", work, problem);
 	if (!e)

@@ -6,11 +6,15 @@
 #include "shim/base/user_path.h"
 #include "shim/pair/replication/terms.h"
 #include "shim/pair/state.h"
+#include "shim/snapshot/etcd_snapshot.h"
 #include "shim/snapshot/records.h"
 #include "shim/store/db/wal.h"
 #include "shim/store/files/data_files.h"
 #include "shim/store/sync.h"
+#include "sync/enrol/identity.h"
+#include "sync/enrol/markers.h"
 #include "sync/ledger/identity.h"
+#include "sync/ledger/recovery_record.h"
 
 #include <fcntl.h>
 #include <glob.h>
@@ -42,8 +46,9 @@ const struct missing_identity_text missing_identity_texts[] = {
 };
 
 struct database_origin {
-	bool has_own_engine, has_twins, has_terms;
-	struct buffer ids; /* of the engines and their peers, each after a letter for its kind */
+	bool has_own_engine, has_own_peer, has_twins, has_terms;
+	bool is_recovering; /* from its peer, after a repair */
+	struct buffer ids;  /* of the engines and their peers, each after a letter for its kind */
 };
 
 /* --- the records ------------------------------------------------------------------------------ */
@@ -70,8 +75,12 @@ static bool note_record(void *context, struct bytes name, struct bytes value)
 	struct identity identity;
 
 	origin->has_terms |= bytes_equal(name, TERMS_NAME);
-	if (has_suffix(name, PEER, SITE_BYTES))
+	origin->is_recovering |= has_suffix(name, RECOVERY_RECORD, 0);
+	if (has_suffix(name, PEER, SITE_BYTES)) {
 		add_id(origin, 'p', name.data + name.size - SITE_BYTES);
+		origin->has_own_peer |=
+			name.data[0] == '/' || name.size == strlen(PEER) + SITE_BYTES;
+	}
 	if (!has_suffix(name, "identity", 0) || !identity_decode(value, &identity))
 		return true;
 	add_id(origin, 'e', identity.site.bytes);
@@ -84,15 +93,14 @@ static bool note_record(void *context, struct bytes name, struct bytes value)
 
 /* SQLite would skip the commits of a damaged WAL, and delete the WAL of an empty file, so such a
  * database is not opened. */
-static void read_file(const char *data_dir, struct database_origin *origin)
+static void read_file(const char *path, struct database_origin *origin)
 {
-	char path[PATH_MAX], problem[STORE_PROBLEM_BYTES];
+	char problem[STORE_PROBLEM_BYTES];
 	struct conn conn = {0};
 	sqlite3_stmt *stmt = NULL;
 	bool found = false;
 	struct stat file;
 
-	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, data_dir);
 	conn_configure_library();
 	if (!stat(path, &file) && file.st_size &&
 	    (wal_is_in_use(path) || !wal_check(path, problem)) &&
@@ -104,15 +112,17 @@ static void read_file(const char *data_dir, struct database_origin *origin)
 }
 
 /* A hub has many records, so a server that has its sync identity reads only those of the pair. */
-static void read_store(struct store *store, bool only_pair, struct database_origin *origin)
+static enum err read_store(struct store *store, bool only_pair, struct database_origin *origin)
 {
 	struct store_reader *reader = NULL;
+	enum err e = store_reader_new(store, &reader);
 
-	if (!store_reader_new(store, &reader))
-		(void)store_state_scan(reader, bytes_of_string(only_pair ? "pair/" : ""),
-				       bytes_of_string(only_pair ? "pair0" : ""), note_record,
-				       origin);
+	if (!e)
+		e = store_state_scan(reader, bytes_of_string(only_pair ? "pair/" : ""),
+				     bytes_of_string(only_pair ? "pair0" : ""), note_record,
+				     origin);
 	store_reader_free(reader);
+	return e;
 }
 
 /* --- the directory ---------------------------------------------------------------------------- */
@@ -152,9 +162,9 @@ enum missing_identity origin_find_missing(const char *data_dir, struct store *st
 	if (roles.is_member)
 		return MISSING_NONE;
 	if (store)
-		read_store(store, is_known, &origin);
+		(void)read_store(store, is_known, &origin);
 	else
-		read_file(data_dir, &origin);
+		read_file(PATH_IN(data_dir, STORE_DB_NAME), &origin);
 	if (!is_known && origin.has_twins)
 		return MISSING_HUB;
 	if (!is_known && origin.has_own_engine && !roles.is_hub &&
@@ -185,21 +195,70 @@ static void read_watermarks(const char *data_dir, struct database_origin *origin
 }
 
 /* A machine that has replaced another one has a new engine, but the same twin as its peer. */
-bool origin_is_foreign(const char *data_dir, const char *other_dir)
+static bool is_foreign(const struct database_origin *own, const struct database_origin *other)
+{
+	for (size_t at = 0; own->ids.size && at < other->ids.size; at += ID_BYTES)
+		if (memmem(buffer_bytes(&own->ids).data, own->ids.size,
+			   buffer_bytes(&other->ids).data + at, ID_BYTES))
+			return false;
+	return own->ids.size;
+}
+
+static bool has_reached_hub(const char *data_dir)
+{
+	return data_roles_of(data_dir).is_site && has_file(data_dir, "sync/" HUB_SEEN_FILE);
+}
+
+struct origin_comparison origin_compare(const char *data_dir, const char *other_dir)
 {
 	struct database_origin own = {.ids = BUFFER_INIT(IDS_BYTES_MAX)}, other = own;
-	bool is_foreign;
+	struct origin_comparison comparison;
+	bool has_synced;
 
 	if (!data_roles_of(data_dir).is_site && !origin_has_sites(data_dir))
-		return false;
-	read_file(data_dir, &own);
+		return (struct origin_comparison){0};
+	read_file(PATH_IN(data_dir, STORE_DB_NAME), &own);
 	read_watermarks(data_dir, &own);
-	read_file(other_dir, &other);
-	is_foreign = own.ids.size;
-	for (size_t at = 0; is_foreign && at < other.ids.size; at += ID_BYTES)
-		is_foreign = !memmem(buffer_bytes(&own.ids).data, own.ids.size,
-				     buffer_bytes(&other.ids).data + at, ID_BYTES);
+	read_file(PATH_IN(other_dir, STORE_DB_NAME), &other);
+	has_synced =
+		own.has_own_peer || has_reached_hub(data_dir) || markers_is_replacing(data_dir);
+	comparison = (struct origin_comparison){.is_foreign = is_foreign(&own, &other),
+						.lacks_sync = has_synced && !other.has_own_engine};
 	buffer_fini(&own.ids);
 	buffer_fini(&other.ids);
-	return is_foreign;
+	return comparison;
+}
+
+/* With the site ID from a watermark, a repair declares the snapshot's rows to be old writes. */
+bool origin_is_too_old_for_repair(const char *data_dir, const char *snapshot)
+{
+	struct database_origin own = {.ids = BUFFER_INIT(IDS_BYTES_MAX)};
+	struct database_origin other = {.ids = BUFFER_INIT(0)};
+	bool has_watermark;
+
+	if (!has_reached_hub(data_dir))
+		return false;
+	read_watermarks(data_dir, &own);
+	has_watermark = own.ids.size;
+	buffer_fini(&own.ids);
+	if (has_watermark || etcd_snapshot_is_one(snapshot))
+		return false;
+	read_file(snapshot, &other);
+	return !other.has_own_engine;
+}
+
+/* A member of a pair does not lead with a file that was put in place, but takes its peer's copy. */
+enum err origin_check_store(const char *data_dir, struct store *store, char problem[PROBLEM_BYTES])
+{
+	struct database_origin origin = {.ids = BUFFER_INIT(0)};
+
+	if (!store_restored(store) || !has_reached_hub(data_dir) ||
+	    data_roles_of(data_dir).is_member)
+		return ERR_OK;
+	if (read_store(store, false, &origin) || origin.has_own_engine || origin.is_recovering)
+		return ERR_OK;
+	return problem_say(problem, ERR_MALFORMED,
+			   "cannot use the database: it " ORIGIN_LACKS_SYNC ". Restore a newer "
+			   "snapshot with --replace, or move " STORE_DB_NAME "* away to recover "
+			   "from the hub. To use this database anyway, run `kedge leave`");
 }

@@ -9,6 +9,7 @@
 #ifndef SHIM_APP_RUNTIME_ORIGIN_H
 #define SHIM_APP_RUNTIME_ORIGIN_H
 
+#include "shim/base/problem.h"
 #include "shim/store/store.h"
 
 enum missing_identity { MISSING_NONE, MISSING_HUB, MISSING_SITE, MISSING_PAIR };
@@ -25,8 +26,25 @@ extern const struct missing_identity_text missing_identity_texts[]; /* by enum m
 enum missing_identity origin_find_missing(const char *data_dir, struct store *store);
 /* Whether the directory has a list of sites with at least one entry. */
 bool origin_has_sites(const char *data_dir);
-/* Whether the data directory belongs to a site or hub, and the database in `other_dir` has no
- * record of it. */
-bool origin_is_foreign(const char *data_dir, const char *other_dir);
+
+/* Without the records of sync, each object of a database counts as a new write. */
+#define ORIGIN_LACKS_SYNC \
+	"is from before this server's first sync, so it would bring back deleted objects and " \
+	"undo later edits, also at the peer"
+
+struct origin_comparison {
+	bool is_foreign; /* the other database has no record of this site or hub */
+	bool lacks_sync; /* this server's own keys have replicated, and it has no record of that */
+};
+
+/* Compares a data directory with the database in `other_dir`.  Both results are false unless the
+ * directory belongs to a site or hub. */
+struct origin_comparison origin_compare(const char *data_dir, const char *other_dir);
+/* Whether the rows that a repair takes from a snapshot would count as new writes of this site.
+ * A snapshot in etcd's format, which only an operator can supply, is not examined. */
+bool origin_is_too_old_for_repair(const char *data_dir, const char *snapshot);
+/* Refuses a database from before the join that was put into the directory of a site by hand.  Call
+ * it before sync writes to the store. */
+enum err origin_check_store(const char *data_dir, struct store *store, char problem[PROBLEM_BYTES]);
 
 #endif
