@@ -8,6 +8,7 @@
 #include "shim/pair/witness/witness_token.h"
 #include "shim/store/files/data_files.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/saved_db.h"
 #include "shim/store/files/seen.h"
 #include "shim/store/files/set_aside.h"
 
@@ -269,20 +270,21 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
 
 /* --- leaving ---------------------------------------------------------------------------------- */
 
-static enum err rename_database(const char *data_dir, bool is_dry_run, char *ret_kept,
-				char *problem)
+/* Each step can be repeated.  The database may be missing, for example because an interrupted
+ * command has renamed it already, and the other steps are still needed then. */
+static enum err give_up_data(const char *data_dir, bool is_dry_run, char *ret_kept, char *problem)
 {
+	const bool has_database = has(data_dir, STORE_DB_NAME) || saved_db_is_due(data_dir);
 	char path[PATH_MAX];
 	enum err e = set_aside_path(data_dir, "left", path, problem);
 
-	/* The database is last, because a repeated command does nothing here without one. */
 	if (!e && !is_dry_run)
 		e = pair_set_sync_aside(data_dir, problem);
-	if (!e && !is_dry_run)
+	if (!e && !is_dry_run && has_database)
 		e = set_aside_database(data_dir, path, problem);
 	if (!e && !is_dry_run)
 		seen_release(data_dir);
-	if (!e)
+	if (!e && has_database)
 		snprintf(ret_kept, PAIR_PROBLEM_BYTES, "%.500s", path);
 	return e;
 }
@@ -309,8 +311,10 @@ static enum err remove_member(const char *data_dir, bool is_dry_run, char *ret_k
 			      "cannot leave the pair: it is unknown which member has the newest"
 			      " data. Start both members, then stop this one. If the other"
 			      " member is lost, run `kedge pair promote` here first");
-	if (!facts.degraded && has(data_dir, STORE_DB_NAME))
-		e = rename_database(data_dir, is_dry_run, ret_kept, problem);
+	if (!is_dry_run)
+		e = saved_db_put_back(data_dir, problem);
+	if (!e && !facts.degraded)
+		e = give_up_data(data_dir, is_dry_run, ret_kept, problem);
 	return e || is_dry_run ? e : pair_state_remove(data_dir, problem);
 }
 
