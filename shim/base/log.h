@@ -19,7 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR };
+/* No line has the level LOG_OFF, so log_set_level(LOG_OFF) suppresses all. */
+enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR, LOG_OFF };
 
 struct log_field {
 	const char *name; /* NULL ends the list */

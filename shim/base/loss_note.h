@@ -16,6 +16,8 @@
 void loss_note_add(const char *data_dir, const char *line);
 /* The same for an entry of a long list.  It leaves space for other lines. */
 void loss_note_add_detail(const char *data_dir, const char *line);
+/* Updates the lines that end with the name of a file that was renamed. */
+void loss_note_rename(const char *data_dir, const char *old_name, const char *new_name);
 /* Removes all lines except those with LOSS_NOTE_IDENTITY.  The caller syncs the directory. */
 void loss_note_forget_database(const char *data_dir);
 

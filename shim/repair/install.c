@@ -3,6 +3,7 @@
 
 #include "shim/base/disk_space.h"
 #include "shim/base/log.h"
+#include "shim/base/loss_note.h"
 #include "shim/base/small_file.h"
 #include "shim/base/user_path.h"
 #include "shim/snapshot/check.h"
@@ -69,7 +70,11 @@ static enum err free_manual_name(const char *data_dir, const char *kept, char *p
 		return ERR_OK;
 	}
 	e = set_aside_path(data_dir, "damaged", older, problem);
-	return e ? e : set_aside_rename(kept, older, problem);
+	if (!e)
+		e = set_aside_rename(kept, older, problem);
+	if (!e)
+		loss_note_rename(data_dir, strrchr(kept, '/') + 1, strrchr(older, '/') + 1);
+	return e;
 }
 
 enum err install_keep(const char *data_dir, enum keeping keeping, struct bytes report,

@@ -6,8 +6,10 @@
  * a check of the server's version. */
 #include "shim/app/cli/verb.h"
 
+#include "shim/app/commands/server_status.h"
 #include "shim/app/serve/answers.h"
 #include "shim/base/exit.h"
+#include "shim/base/log.h"
 #include "shim/base/plain.h"
 #include "shim/base/version.h"
 #include "shim/output/yaml_print.h"
@@ -303,19 +305,37 @@ static int ask_as(const struct invocation *call, const char *flag, const char *r
 	return ask_server(&renamed);
 }
 
+/* The check's log lines advise a single server, for which giving up a key may be the only way. */
+static bool is_corrupt(const char *data_dir)
+{
+	char problem[STORE_PROBLEM_BYTES];
+
+	log_set_level(LOG_OFF);
+	return store_check(data_dir, &(struct check_report){0}, problem) == ERR_DAMAGED;
+}
+
+/* Until the server finds the corruption itself, its status would advise the replacement. */
+static void request_check(const struct invocation *call)
+{
+	static const char *const words[] = {"pair", "check-database"};
+	struct buffer answer = BUFFER_INIT(CONTROL_ANSWER_BYTES_MAX);
+
+	if (server_status_is_listening(&call->location))
+		control_request(call->location.control_socket, words, 2, collect, &answer);
+	buffer_fini(&answer);
+}
+
 /* The member whose key is revoked may have the only intact copy, and the server may not have
  * noticed its own corruption yet.  The server reports every other obstacle. */
 int pair_replace_run(const struct invocation *call)
 {
-	char problem[STORE_PROBLEM_BYTES];
-
-	if (store_check(call->location.data_dir, &(struct check_report){0}, problem) == ERR_DAMAGED)
-		return verb_cannot(
-			"this member's database is corrupt, and the other member may have"
-			" the only intact copy. Start that member if you can. Otherwise"
-			" run `kedge check`, and repair the data first",
-			"replace the other member");
-	return ask_as(call, "--dry-run", "pair replace-preview");
+	if (!is_corrupt(call->location.data_dir))
+		return ask_as(call, "--dry-run", "pair replace-preview");
+	request_check(call);
+	return verb_cannot("this member's database is corrupt, and the other member may have the"
+			   " only intact copy. Start that member if you can. Otherwise run `kedge"
+			   " check`, and repair the data first",
+			   "replace the other member");
 }
 
 int pair_promote_run(const struct invocation *call)

@@ -144,3 +144,9 @@ void pair_set_answer(struct program *program, const struct control_request *requ
 	call->to = request->to;
 	pair_reconfigure(program->pair, &call->request);
 }
+
+void pair_set_answer_check(struct program *program, const struct control_request *request)
+{
+	verifier_request(program->verifier);
+	answer_say(&request->to, "result", "The server checks its database.");
+}

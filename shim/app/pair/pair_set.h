@@ -12,5 +12,7 @@
 
 /* The server must be in a pair. */
 request_fn pair_set_answer;
+/* Begins a check of the database, which `kedge pair replace` has found to be corrupt. */
+request_fn pair_set_answer_check;
 
 #endif

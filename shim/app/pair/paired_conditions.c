@@ -10,9 +10,6 @@
 #include "shim/app/pair/setting_conditions.h"
 
 #define NOT_SERVING "This member is not serving: "
-#define REPLACE_IT \
-	"run `kedge pair replace`, or `kedge setup k3s --replace-member` if kedge has set up k3s." \
-	" For kubeadm, that is `kedge setup kubeadm --replace-member`."
 #define DEGRADED "The pair is degraded, and new writes are on one disk only: "
 #define IF_IT_LASTS "No action is needed. If this lasts, read the logs of both members."
 #define THEN_ACKNOWLEDGE " Then run `kedge pair acknowledge`."
@@ -229,18 +226,22 @@ static void add_waiting(const struct condition_listing *list)
 static void add_alone(const struct condition_listing *list)
 {
 	const struct peer_state *peer = &list->status->other;
+	const char *replace = pair_replacement_advice(list->status);
+	char reconnect[CONDITION_TEXT_BYTES], merge[CONDITION_TEXT_BYTES];
 
+	snprintf(reconnect, sizeof(reconnect), "%s %s",
+		 list->status->transport.is_peer_stalled
+			 ? "Check that member's disk with `dmesg`."
+			 : "Start the other member, or repair the network between the members.",
+		 replace);
+	snprintf(merge, sizeof(merge), "Reconnect the members, so that their writes are merged. %s",
+		 replace);
 	if (peer->number && peer->degraded && peer->role == PAIR_DEGRADED)
 		add(list, CONDITION_SPLIT_BRAIN,
 		    "The merge is automatic. If it does not end, read the logs of both members.",
 		    "Split brain: both members lead. They have reconnected and are merging.");
 	else if (!peer->number)
-		add(list, CONDITION_DEGRADED,
-		    list->status->transport.is_peer_stalled
-			    ? "Check that member's disk with `dmesg`. If it is lost for "
-			      "good, " REPLACE_IT
-			    : "Start the other member, or repair the network between the members. "
-			      "If that member is lost for good, " REPLACE_IT,
+		add(list, CONDITION_DEGRADED, reconnect,
 		    DEGRADED "the other member is disconnected.%s", list->link_error);
 	else if (!list->view->has_space)
 		add(list, CONDITION_DEGRADED,
@@ -254,9 +255,7 @@ static void add_alone(const struct condition_listing *list)
 		add(list, CONDITION_DEGRADED, IF_IT_LASTS,
 		    DEGRADED "the other member is catching up.");
 	if (list->status->facts.unfenced && !peer->number)
-		add(list, CONDITION_LEADING_WITHOUT_QUORUM,
-		    "Reconnect the members, so that their writes are merged. If the other member is"
-		    " lost for good, " REPLACE_IT,
+		add(list, CONDITION_LEADING_WITHOUT_QUORUM, merge,
 		    "This member leads without quorum. If the other member is also leading, the"
 		    " pair has a split brain. Until the members merge, the database grows by a"
 		    " record for each key that is written.");

@@ -8,6 +8,7 @@
 #include "shim/app/status/server_problems.h"
 #include "shim/base/clock.h"
 #include "shim/base/thresholds.h"
+#include "shim/base/user_path.h"
 #include "shim/output/problems.h"
 #include "shim/pair/transport/addresses.h"
 #include "shim/repair/install.h"
@@ -114,7 +115,7 @@ struct pair_reporting {
 	struct pair_view view;
 	struct out *out; /* for the list of kept files; may be NULL */
 	struct problems *problems;
-	int former;			  /* N of the newest kedge.db.former-N; 0: there is none */
+	const struct program *program;
 	char first[CONDITION_TEXT_BYTES]; /* the condition that explains the role */
 };
 
@@ -144,6 +145,31 @@ static bool hub_is_briefly_away(const struct pair_status *status)
 	       now_ms - status->unanswered_ms < THRESHOLD_HUB_WITNESS_S * MS_PER_SECOND;
 }
 
+/* kedge.db.former-N may be a deleted database that no start has used.  A stale member that has keys
+ * may have got that database back already, and then only lacks a promotion. */
+static void advise_former(const struct program *program, const struct pair_condition *condition,
+			  char *remedy, size_t remedy_bytes)
+{
+	const char *data_dir = program->config.data_dir;
+	const int number = set_aside_usage(data_dir, INSTALL_FORMER_KIND).newest;
+	char name[NAME_MAX], first[256] = "";
+	struct store_stats stats;
+
+	snprintf(name, sizeof(name), STORE_DB_NAME "." INSTALL_FORMER_KIND "-%d", number);
+	store_stats(program->store, &stats);
+	if (number && condition->id == CONDITION_STALE && stats.key_count)
+		snprintf(first, sizeof(first),
+			 "If you have put back the database that this member saved, as in the"
+			 " manual's how-to/repair-data.md, run `kedge pair promote --force`."
+			 " Otherwise: ");
+	else if (user_path_exists(PATH_IN(PATH_IN(data_dir, name), STORE_DB_NAME)))
+		snprintf(first, sizeof(first),
+			 "First check whether `%.40s` in the data directory is the lost database."
+			 " The manual's how-to/repair-data.md says how to use it. ",
+			 name);
+	snprintf(remedy, remedy_bytes, "%s%s", first, condition->remedy);
+}
+
 static void add_condition(void *context, const struct pair_condition *condition)
 {
 	const struct condition_kind *kind = &condition_kinds[condition->id];
@@ -151,14 +177,8 @@ static void add_condition(void *context, const struct pair_condition *condition)
 	struct pair_reporting *report = context;
 	char remedy[CONDITION_TEXT_BYTES + 256];
 
-	/* A server saves a deleted database there when it stops. */
-	if (report->former &&
-	    (condition->id == CONDITION_STALE || condition->id == CONDITION_WRITES_MISSING)) {
-		snprintf(remedy, sizeof(remedy),
-			 "First check whether `" STORE_DB_NAME "." INSTALL_FORMER_KIND "-%d` in the"
-			 " data directory is the lost database. The manual's how-to/repair-data.md"
-			 " says how to use it. %s",
-			 report->former, condition->remedy);
+	if (condition->id == CONDITION_STALE || condition->id == CONDITION_WRITES_MISSING) {
+		advise_former(report->program, condition, remedy, sizeof(remedy));
 		problem.remedy = remedy;
 	}
 	problem.condition = kind->name;
@@ -178,7 +198,7 @@ static void collect(const struct program *program, const struct pair_status *sta
 {
 	view_init(&report->view, program, status);
 	report->view.corrupt_count = set_aside_usage(program->config.data_dir, REPAIR_KIND).count;
-	report->former = set_aside_usage(program->config.data_dir, INSTALL_FORMER_KIND).newest;
+	report->program = program;
 	kept_files_list(program->config.data_dir, put_kept_file, report);
 	pair_conditions(&report->view, add_condition, report);
 }

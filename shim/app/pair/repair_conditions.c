@@ -66,6 +66,16 @@ static const char *describe_damage(const struct pair_status *status)
 	return "This member's database is corrupt.";
 }
 
+const char *pair_replacement_advice(const struct pair_status *status)
+{
+	if (status->repair)
+		return "Do not replace the other member yet, because it may have the only intact"
+		       " copy.";
+	return "If the other member is lost for good, run `kedge pair replace`, or `kedge setup k3s"
+	       " --replace-member` if kedge has set up k3s. For kubeadm, that is `kedge setup"
+	       " kubeadm --replace-member`.";
+}
+
 void pair_repair_conditions(const struct pair_view *view, pair_condition_fn *fn, void *context)
 {
 	const struct pair_status *status = &view->status;

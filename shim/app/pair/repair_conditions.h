@@ -7,5 +7,7 @@
 #include "shim/app/pair/paired_conditions.h"
 
 void pair_repair_conditions(const struct pair_view *view, pair_condition_fn *fn, void *context);
+/* The advice for a leader whose peer is disconnected.  A corrupt leader must not replace it. */
+const char *pair_replacement_advice(const struct pair_status *status);
 
 #endif

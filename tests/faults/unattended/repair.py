@@ -172,6 +172,9 @@ def corrupt_leader_replaces_nobody(site):
     for flags in ["--dry-run"], []:
         done = a.command("pair", "replace", *flags)
         require(f"the replacement is refused: {done}", done.returncode and "only intact copy" in done.stderr)
+        require(f"nothing advises giving up a key: {done}", "--give-up" not in done.stderr)
+    eventually("the status no longer advises the replacement",
+               lambda: "degraded" in a.conditions() and "pair replace" not in a.must("pair", "status", "--output=json"))
     b.start()
     eventually("the database is repaired", lambda: a.command("check").returncode == 0)
     for member in site.in_sync():
