@@ -33,7 +33,8 @@ def damage(member, text):
     path = member.directory / "kedge.db"
     content = path.read_bytes()
     require(f"{path} contains {text}", text.encode() in content)
-    path.write_bytes(content.replace(text.encode(), b"#" * len(text)))
+    with path.open("r+b") as file:  # A running server must not see a truncated file.
+        file.write(content.replace(text.encode(), b"#" * len(text)))
 
 
 def corrupt(member, text=IN_VALUE):
@@ -166,9 +167,11 @@ def corrupt_leader_replaces_nobody(site):
     a, b, ledger = create(site, witness=True)
     b.stop()
     a.becomes("leads alone")
-    corrupt(a)
+    a.stop()
     a.start()
     a.becomes("leads alone")
+    eventually("the next scan is a day away", lambda: metric(a, "kedge_verified_timestamp_seconds"))
+    damage(a, IN_VALUE)
     for flags in ["--dry-run"], []:
         done = a.command("pair", "replace", *flags)
         require(f"the replacement is refused: {done}", done.returncode and "only intact copy" in done.stderr)
