@@ -4,6 +4,7 @@
 #include "shim/app/repair/controller_restart.h"
 #include "shim/app/repair/intact_keys.h"
 #include "shim/app/repair/own_writes.h"
+#include "shim/app/runtime/origin.h"
 #include "shim/auth/users.h"
 #include "shim/base/loss_note.h"
 #include "shim/base/small_file.h"
@@ -345,6 +346,7 @@ static void prepare(struct rebuild_options *options, bool has_best_copy)
 	request = (struct recovery_request){
 		options, options->accepted & LOSS_ROWS, {.data_dir = options->data_dir}};
 	server->roles = data_roles_of(server->data_dir);
+	options->is_too_old = origin_is_too_old_for_repair;
 	options->finish = finish;
 	options->context = &request;
 	/* A lost file needs a repair even if its WAL has every page. */

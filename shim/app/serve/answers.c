@@ -302,6 +302,7 @@ const struct request_type request_types[] = {
 	{"pair hub-promote", hub_promotion_answer, PAIR, .added = "ARG"},
 	{"pair replace", pair_set_answer, PAIR, .frozen = "", .added = "--address|--policy"},
 	{"pair replace-preview", pair_set_answer, PAIR, .frozen = "--address", .added = "--policy"},
+	{"pair check-database", pair_set_answer_check, READS | PAIR, .added = ""},
 	{"pair set", pair_set_answer, PAIR, .frozen = "--address|--witness|--witness-token",
 	 .added = "--peer-address|--policy"},
 	{0},

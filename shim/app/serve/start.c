@@ -180,6 +180,8 @@ static bool open_store(struct program *program, const struct seen *before)
 	/* A pair raises an incident instead. */
 	if (!e && !program->pair && store_loss(program->store) && !seen_is_released(before))
 		loss_note_add(config.data_dir, store_loss(program->store));
+	if (!e)
+		e = origin_check_store(config.data_dir, program->store, program->problem);
 	if (!e) {
 		controller_restart_if_needed(config.data_dir, program->store, before);
 		program->missing_identity = origin_find_missing(config.data_dir, program->store);

@@ -29,9 +29,6 @@
 #define SQLITE_IOCAP_SUBPAGE_READ 0x00008000
 #endif
 
-_Static_assert(sizeof(struct pages_file) >= sizeof(struct wal_gather),
-	       "SQLite gives either the same room");
-
 /* --- writing ---------------------------------------------------------------------------------- */
 
 static void seal(const struct pages_file *own)
@@ -393,7 +390,8 @@ static void register_over(struct pages_vfs *vfs, const char *name, sqlite3_vfs *
 	vfs->base.iVersion = MIN(below->iVersion, 3); /* a later version has more fields */
 	vfs->base.pNext = NULL;
 	vfs->base.zName = name;
-	vfs->base.szOsFile = (int)sizeof(struct pages_file) + below->szOsFile;
+	vfs->base.szOsFile =
+		(int)MAX(sizeof(struct pages_file), sizeof(struct wal_gather)) + below->szOsFile;
 	vfs->base.xOpen = pages_open;
 	vfs->base.xDelete = pages_delete;
 	vfs->base.xAccess = pages_access;
