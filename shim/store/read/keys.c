@@ -7,6 +7,7 @@
 #include "shim/base/background.h"
 #include "shim/store/read/keyrow.h"
 #include "shim/store/read/read.h"
+#include "shim/store/read/read_deadline.h"
 
 #include <stdlib.h>
 
@@ -176,6 +177,7 @@ static enum err read_key(struct store_keys *keys, const struct keys_item *item, 
 
 static enum err read_rows(struct store_keys *keys)
 {
+	struct read_deadline deadline = read_deadline_begin(keys->reader->store->config.clock);
 	struct conn *conn = &keys->reader->conn;
 	enum err e = conn_do(conn, STMT_READ_BEGIN);
 	enum err end;
@@ -187,6 +189,8 @@ static enum err read_rows(struct store_keys *keys)
 		e = read_key(keys, &keys->items[keys->item_next++], keys->values, &keys->slice,
 			     &keys->rows[keys->row_count]);
 		keys->row_count += !e;
+		if (read_deadline_has_passed(&deadline))
+			break;
 	}
 	end = conn_in_transaction(conn) ? conn_do(conn, STMT_COMMIT) : ERR_OK;
 	return e ? e : end;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* state.c - sync's small durable records: written on the writer, read from anywhere. */
+#include "shim/store/read/read_deadline.h"
 #include "shim/store/write/batch.h"
 
 #include <stdlib.h>
@@ -220,9 +221,11 @@ struct state_slice {
 	} records[STATE_SLICE_ROWS];
 };
 
-static enum err read_slice(struct conn *conn, struct bytes from, struct bytes end,
+static enum err read_slice(struct store_reader *reader, struct bytes from, struct bytes end,
 			   struct state_slice *slice)
 {
+	struct read_deadline deadline = read_deadline_begin(reader->store->config.clock);
+	struct conn *conn = &reader->conn;
 	sqlite3_stmt *stmt = conn_stmt(conn, end.size ? STMT_STATE_SLICE : STMT_STATE_TAIL);
 	bool found = true;
 	enum err e = ERR_OK;
@@ -243,6 +246,8 @@ static enum err read_slice(struct conn *conn, struct bytes from, struct bytes en
 			break;
 		}
 		slice->count++;
+		if (read_deadline_has_passed(&deadline))
+			break;
 	}
 	slice->is_last = !found;
 	sqlite3_reset(stmt);
@@ -286,7 +291,7 @@ enum err store_state_scan(struct store_reader *reader, struct bytes from, struct
 	arena_init(&memory, SIZE_MAX);
 	do {
 		arena_init(&slice->arena, SIZE_MAX);
-		e = read_slice(&reader->conn, from, end, slice);
+		e = read_slice(reader, from, end, slice);
 		if (!e)
 			e = visit_slice(slice, &memory, fn, context, &from);
 		arena_fini(&slice->arena);
