@@ -7,6 +7,7 @@
 #include "sync/etcd/txn.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define KEY_BYTES_MAX (16 * 1024 * 1024)
 #define FIRST_KEYS 16 /* of which nobody knows yet how big they are */
@@ -117,14 +118,30 @@ static bool key_after(struct buffer *next, const struct etcd_page *page)
 	       buffer_append(next, BYTES_LITERAL("\0"));
 }
 
+/* An etcd on a slow disk may not read a whole page in time.  To start again would discard all
+ * earlier pages and fail in the same way, so this page and all later ones get smaller. */
+static enum status page_read(struct etcd_client *client, struct range_op *op, int64_t *limit_max,
+			     struct etcd_page *page, char *problem)
+{
+	for (;;) {
+		enum status status = etcd_range(client, op, page, problem);
+
+		if (status != STATUS_DEADLINE_EXCEEDED || op->limit <= 1)
+			return status;
+		op->limit = *limit_max = MAX(op->limit / 4, 1);
+		problem[0] = 0;
+	}
+}
+
 static enum err pages_read(struct etcd_client *client, struct range_op *op,
 			   const struct keys_taker *taker, struct etcd_page *page, char *problem)
 {
 	struct buffer next = BUFFER_INIT(KEY_BYTES_MAX);
+	int64_t limit_max = KEYS_IN_PAGE_MAX;
 	enum err e = ERR_OK;
 
 	do {
-		enum status status = etcd_range(client, op, page, problem);
+		enum status status = page_read(client, op, &limit_max, page, problem);
 		size_t bytes = 0;
 
 		if (status != STATUS_OK)
@@ -134,6 +151,7 @@ static enum err pages_read(struct etcd_client *client, struct range_op *op,
 		if (e || !page->result.kv_count)
 			break;
 		op->limit = next_limit(op->limit, page->result.kv_count, bytes);
+		op->limit = MIN(op->limit, limit_max);
 		if (!key_after(&next, page))
 			e = problem_say(problem, fault(ERR_NOMEM, "a key"), "out of memory");
 		op->key = buffer_bytes(&next);
