@@ -333,18 +333,11 @@ static bool differ(struct group_in *in, const struct replica_state *own)
 	return true;
 }
 
-static void take_part(struct replication *stream, uint64_t number, struct buffer *message)
+void follower_take_compared(struct replication *stream, enum err e, uint64_t number,
+			    struct buffer *message)
 {
 	struct incoming_group *arrival = stream->catching_up;
-	enum err e;
 
-	if (stream->snapshot) {
-		snapshot_receive_add(stream->snapshot, number, message);
-		return;
-	}
-	if (!arrival)
-		return;
-	e = record_filter_part(&arrival->filter, stream->reader, message);
 	if (e == ERR_REQUEST_TOO_LARGE) {
 		stream->needs_copy = true;
 		follower_send_position(stream);
@@ -416,7 +409,10 @@ void follower_handle(struct replication *stream, uint64_t session, const struct 
 		begin(stream, field->bytes);
 		break;
 	case STREAM_FIELD_PART:
-		take_part(stream, field->value, message);
+		if (stream->snapshot)
+			snapshot_receive_add(stream->snapshot, field->value, message);
+		else if (stream->catching_up)
+			catchup_receive_part(stream, field->value, message);
 		break;
 	case STREAM_FIELD_AGAIN:
 		resend_position(stream);
@@ -492,5 +488,6 @@ void follower_stop(struct replication *stream)
 	pthread_mutex_unlock(&stream->lock);
 	snapshot_receive_stop(stream->snapshot);
 	stream->snapshot = NULL;
+	loop_timer_stop(&stream->compare_timer);
 	catchup_retry_stop(stream);
 }

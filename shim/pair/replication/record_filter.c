@@ -4,29 +4,41 @@
 #include "shim/base/limits.h"
 #include "shim/pair/replication/replication_internal.h"
 
-struct part_scan {
+#include <stdlib.h>
+
+struct filtered_part {
+	struct filtered_part *later;
 	struct record_filter *filter;
+	uint64_t number;
 	struct group_in in;
 	size_t next; /* the first record of `in` that has not been compared */
-	struct buffer *out;
+	struct buffer out;
+	int64_t until_ns;     /* the end of the current slice */
+	struct buffer resume; /* the name at which the next slice begins */
 	enum err e;
 };
 
+static bool set_after(struct buffer *buffer, struct bytes name)
+{
+	*buffer = BUFFER_INIT(STATE_NAME_BYTES_MAX + 1);
+	return buffer_append(buffer, name) && buffer_append(buffer, BYTES_LITERAL("\0"));
+}
+
 /* The local value counts too, which limits how much one part reads. */
-static void keep(struct part_scan *scan, const struct group_state *state, size_t own_bytes)
+static void keep(struct filtered_part *scan, const struct group_state *state, size_t own_bytes)
 {
 	size_t value_bytes = state->value.size > own_bytes ? state->value.size : own_bytes;
 
 	scan->filter->bytes += (int64_t)(sizeof(*state) + state->name.size + value_bytes);
 	if (scan->filter->bytes > REPLICATION_CATCH_UP_BYTES)
 		scan->e = ERR_REQUEST_TOO_LARGE;
-	else if (!group_encode_state(scan->out, state))
+	else if (!group_encode_state(&scan->out, state))
 		scan->e = ERR_NOMEM;
 }
 
 static bool visit_own(void *context, struct bytes name, struct bytes value)
 {
-	struct part_scan *scan = context;
+	struct filtered_part *scan = context;
 	const struct group_state *states = scan->in.states;
 	size_t count = scan->in.group.state_count;
 
@@ -38,11 +50,13 @@ static bool visit_own(void *context, struct bytes name, struct bytes value)
 		scan->next++;
 	else
 		keep(scan, &states[scan->next++], value.size);
+	if (!scan->e && clock_now_ns(&clock_system) >= scan->until_ns)
+		scan->e = set_after(&scan->resume, name) ? ERR_AGAIN : ERR_NOMEM;
 	return !scan->e;
 }
 
 /* A part covers the names up to its last record.  The last part covers all that remain. */
-static enum err compare_records(struct part_scan *scan, struct store_reader *reader)
+static enum err compare_records(struct filtered_part *scan, struct store_reader *reader)
 {
 	struct buffer end = BUFFER_INIT(STATE_NAME_BYTES_MAX + 1);
 	size_t count = scan->in.group.state_count;
@@ -50,10 +64,16 @@ static enum err compare_records(struct part_scan *scan, struct store_reader *rea
 
 	if (!count && !scan->in.is_last)
 		return ERR_OK;
-	if (scan->in.is_last || (buffer_append(&end, scan->in.states[count - 1].name) &&
-				 buffer_append(&end, BYTES_LITERAL("\0"))))
+	if (scan->in.is_last || set_after(&end, scan->in.states[count - 1].name))
 		e = store_state_scan(reader, buffer_bytes(&scan->filter->next), buffer_bytes(&end),
 				     visit_own, scan);
+	if (scan->e == ERR_AGAIN) {
+		buffer_fini(&end);
+		end = scan->resume;
+	} else {
+		buffer_fini(&scan->resume);
+	}
+	scan->resume = BUFFER_INIT(0);
 	buffer_fini(&scan->filter->next);
 	scan->filter->next = end;
 	while (!e && !scan->e && scan->next < count)
@@ -75,24 +95,57 @@ static enum err copy_rest(const struct group_in *in, struct buffer *out)
 	return ok ? group_decode_rows(buffer_bytes(&in->messages[0]), copy_row, out) : ERR_NOMEM;
 }
 
-enum err record_filter_part(struct record_filter *filter, struct store_reader *reader,
-			    struct buffer *part)
+static void drop_first(struct record_filter *filter)
 {
-	struct part_scan scan = {.filter = filter, .out = part};
-	enum err e = ERR_NOMEM;
+	struct filtered_part *part = filter->first;
 
-	group_in_init(&scan.in);
-	if (group_in_add(&scan.in, part)) {
-		*part = BUFFER_INIT(TRANSPORT_MESSAGE_BYTES_MAX);
-		e = compare_records(&scan, reader);
-	}
+	filter->first = part->later;
+	group_in_free(&part->in);
+	buffer_fini(&part->out);
+	free(part);
+}
+
+enum err record_filter_add(struct record_filter *filter, uint64_t number, struct buffer *message)
+{
+	struct filtered_part *part = calloc(1, sizeof(*part));
+
+	if (!part)
+		return fault(ERR_NOMEM, "a part of the leader's data");
+	part->filter = filter;
+	part->number = number;
+	part->out = BUFFER_INIT(TRANSPORT_MESSAGE_BYTES_MAX);
+	group_in_init(&part->in);
+	if (filter->first)
+		filter->last->later = part;
+	else
+		filter->first = part;
+	filter->last = part;
+	return group_in_add(&part->in, message) ? ERR_OK : ERR_NOMEM;
+}
+
+enum err record_filter_next(struct record_filter *filter, struct store_reader *reader,
+			    int64_t until_ns, uint64_t *ret_number, struct buffer *ret_part)
+{
+	struct filtered_part *part = filter->first;
+	enum err e;
+
+	part->until_ns = until_ns;
+	part->e = ERR_OK;
+	e = compare_records(part, reader);
 	if (!e)
-		e = copy_rest(&scan.in, part);
-	group_in_free(&scan.in);
-	return e;
+		e = copy_rest(&part->in, &part->out);
+	if (e)
+		return e;
+	*ret_number = part->number;
+	*ret_part = part->out;
+	part->out = BUFFER_INIT(0);
+	drop_first(filter);
+	return ERR_OK;
 }
 
 void record_filter_fini(struct record_filter *filter)
 {
+	while (filter->first)
+		drop_first(filter);
 	buffer_fini(&filter->next);
 }

@@ -145,6 +145,7 @@ struct replication {
 	bool is_taking;	   /* the writer applies the leader's data; a catch-up has no number */
 	bool awaits_begin; /* no group may be applied before the catch-up has begun */
 	struct incoming_group *catching_up; /* the catch-up whose parts are arriving */
+	struct loop_timer compare_timer;    /* continues with its parts; only on the loop */
 	struct snapshot_receiver *snapshot; /* used only on the loop */
 	bool needs_copy;		    /* for the next position; only on the loop */
 	bool must_send_position;	    /* when the current group is done */
@@ -189,8 +190,14 @@ void follower_send_position(struct replication *stream); /* to the leader */
 void follower_handle(struct replication *stream, uint64_t session, const struct field *field,
 		     struct buffer *message);
 void follower_stop(struct replication *stream); /* drops the queued groups */
+/* Takes a part of `catching_up` that the record filter has rewritten, or the filter's error. */
+void follower_take_compared(struct replication *stream, enum err e, uint64_t number,
+			    struct buffer *message);
 /* Under the lock, on the writer, like the next function: confirms the head of the disk. */
 void follower_send_have(struct replication *stream);
 bool follower_is_current(const struct replication *stream, const struct store_group *group);
+
+/* --- catchup_receive.c; on the loop, without the lock ----------------------------------------- */
+void catchup_receive_part(struct replication *stream, uint64_t number, struct buffer *message);
 
 #endif
