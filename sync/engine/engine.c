@@ -9,6 +9,8 @@
 #include "sync/engine/gate/reads.h"
 #include "sync/engine/gate/release.h"
 #include "sync/engine/recovery/recovery.h"
+#include "sync/engine/resync/answer.h"
+#include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/cover.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/engine/resync/reveal.h"
@@ -77,6 +79,21 @@ void engine_head_moved(struct engine *engine)
 	engine_pump(engine);
 }
 
+static void continue_scans(struct engine *engine)
+{
+	jobs_continue(engine);
+	if (!engine_is_up(engine))
+		return;
+	answers_continue(engine);
+	ask_continue(engine);
+}
+
+void engine_continue(struct engine *engine)
+{
+	continue_scans(engine);
+	engine_pump(engine);
+}
+
 static void tell_closed(struct engine *engine)
 {
 	uint64_t closed = atomic_load(&engine->stamper->closed_siblings);
@@ -127,6 +144,7 @@ void engine_tick(struct engine *engine)
 
 	detach_go_on(engine);
 	waiters_look(engine); /* also of an engine that is dead: they have their deadlines */
+	continue_scans(engine);
 	if (!engine_is_up(engine))
 		return;
 	tell_closed(engine);
@@ -139,6 +157,7 @@ void engine_tick(struct engine *engine)
 		recovery_conclude(engine);
 	upkeep_tick(engine);
 	answer_tick(engine);
+	ask_tick(engine);
 	cover_tick(engine);
 	if (!engine->recovery.may_lack_holds)
 		release_tick(engine);

@@ -56,6 +56,9 @@ struct engine_host {
 	/* For how long nothing big has been on its way to or from the peer: what is waited for may
 	 * stand behind it, and to ask again would make the line slower still.  NULL: always. */
 	int64_t (*quiet_ms)(void *context, struct engine_peer *peer);
+	/* Asks for a call of engine_continue() after the thread's other work.  If NULL, long scans
+	 * continue with each tick. */
+	void (*request_slice)(void *context);
 	void (*notice)(void *context, const struct notice *notice);
 	/* The peer says how it is; NULL: who is told of it need not say so. */
 	void (*health)(void *context, struct engine_peer *peer, const struct health *health);
@@ -108,6 +111,7 @@ struct engine_config {
 	size_t page_keys;   /* asked for, or gone through, at a time; 0: PAGE_KEYS_MAX, the most */
 	size_t page_bytes;  /* of a page in one message; 0: MESSAGE_BYTES_MAX, the most */
 	size_t reveal_keys; /* of a full resync, in one commit; 0: REVEAL_KEYS_MAX */
+	size_t slice_reads; /* of a scan (scan_slice.h); 0: only the time is limited */
 	int64_t hold_revisions; /* kept for a peer that is away; 0: LOG_HOLD_REVISIONS_MAX */
 	/* The hook that its stamper shares with others (stampers.h); NULL where the store is the
 	 * site's alone. */
@@ -153,6 +157,7 @@ void engine_receive(struct engine *engine, struct engine_peer *peer, struct byte
 void engine_head_moved(struct engine *engine); /* the store published */
 void engine_done(struct engine *engine, struct op *op);
 void engine_tick(struct engine *engine); /* once a second */
+void engine_continue(struct engine *engine); /* reads the next slice of each unfinished scan */
 
 /* Of two servers that have one identity in turns, which has it: the higher one takes the place of
  * the other at their peers.  Counts from the next link on; 0: there is one alone (hello.turn). */

@@ -81,6 +81,7 @@ struct engine {
 	struct list peers;
 	struct list jobs, later; /* of now, and for the next tick */
 	struct job *running;
+	bool is_job_scanning; /* The next job has set needs_slice, and no other job runs. */
 	int64_t cut_max; /* while a job runs: the head before it */
 	enum engine_phase phase;
 	enum show show;
@@ -176,6 +177,9 @@ struct engine_peer {
 	struct session_open open; /* waits for a moment without a job */
 	bool has_open;
 	int64_t compared_ms;
+	uint64_t
+		job_slices; /* They count as progress, because both directions can wait for them. */
+	unsigned resync_timeouts; /* Each doubles the wait for the first answer (ask.c). */
 	int64_t opening_ms; /* horizon.c has it under way */
 	/* proofs.h: the value in the peer's hello, and this store's head at the handshake. */
 	int64_t proofs_from, backlog_end;
@@ -285,14 +289,5 @@ enum err upkeep_load(struct engine *engine);
 void upkeep_tick(struct engine *engine);
 void waiters_look(struct engine *engine);
 void waiters_end(struct engine *engine);
-
-/* --- answer.c --------------------------------------------------------------------------------- */
-
-void answer_open(struct engine_peer *peer, const struct session_open *open);
-void answer_pump(struct engine_peer *peer);
-void answer_compare(struct engine_peer *peer, const struct session_compare *compare);
-void answer_fetch(struct engine_peer *peer, const struct session_fetch *fetch);
-void answer_closed(struct engine_peer *peer, const struct session_close *closed);
-void answer_close(struct engine_peer *peer); /* the link is gone, or another one begins */
 
 #endif

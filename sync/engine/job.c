@@ -61,13 +61,37 @@ static enum err run(struct apply *store, void *context)
 	return e;
 }
 
+static void put_first(struct job *job)
+{
+	if (job != job->engine->reveal)
+		list_append(job->engine->jobs.next, &job->node);
+}
+
+/* While the store refuses changes, scans only repeat, which is no progress. */
+static void wait_for_slice(struct job *job)
+{
+	job->engine->is_job_scanning = true;
+	put_first(job);
+	list_for_each (node, &job->engine->peers) {
+		struct engine_peer *peer = container_of(node, struct engine_peer, node);
+
+		peer->job_slices += !peer->status.refusal;
+	}
+}
+
 static enum err submit(struct job *job)
 {
 	struct engine *engine = job->engine;
-	enum err e = job->steps.prepare ? job->steps.prepare(job) : ERR_OK;
+	enum err e;
 
+	job->needs_slice = false;
+	e = job->steps.prepare ? job->steps.prepare(job) : ERR_OK;
 	if (e)
 		return e;
+	if (job->needs_slice) {
+		wait_for_slice(job);
+		return ERR_OK;
+	}
 	if (job->steps.run) {
 		job->op.in.apply.fn = run;
 		job->op.in.apply.context = job;
@@ -139,7 +163,7 @@ static void next(struct engine *engine)
 {
 	struct job *job;
 
-	while (!engine->running && (job = next_job(engine))) {
+	while (!engine->running && !engine->is_job_scanning && (job = next_job(engine))) {
 		enum err e;
 
 		if (!may_run(job))
@@ -158,6 +182,24 @@ void jobs_pump(struct engine *engine)
 	next(engine);
 }
 
+void jobs_continue(struct engine *engine)
+{
+	if (!engine->is_job_scanning)
+		return;
+	engine->is_job_scanning = false;
+	next(engine);
+}
+
+void jobs_add_first(struct engine *engine, struct list *jobs)
+{
+	while (!list_is_empty(jobs)) {
+		struct list *last = jobs->prev;
+
+		list_remove(last);
+		list_append(engine->jobs.next, last);
+	}
+}
+
 void job_add(struct job *job)
 {
 	list_append(&job->engine->jobs, &job->node);
@@ -170,8 +212,7 @@ static void run_again(struct job *job)
 {
 	if (job->steps.overtaken)
 		job->steps.overtaken(job);
-	if (job != job->engine->reveal)
-		list_append(job->engine->jobs.next, &job->node); /* before the first */
+	put_first(job);
 }
 
 void job_returned(struct engine *engine, struct op *op)
@@ -219,7 +260,7 @@ void jobs_tick(struct engine *engine)
 
 /* --- letting go ------------------------------------------------------------------------------- */
 
-static void drop_all(struct list *jobs)
+void jobs_free(struct list *jobs)
 {
 	while (!list_is_empty(jobs)) {
 		struct job *job = container_of(jobs->next, struct job, node);
@@ -234,8 +275,9 @@ void jobs_drop(struct engine *engine)
 	if (engine->reveal && engine->reveal != engine->running)
 		job_free(engine->reveal);
 	engine->reveal = NULL;
-	drop_all(&engine->jobs);
-	drop_all(&engine->later);
+	engine->is_job_scanning = false;
+	jobs_free(&engine->jobs);
+	jobs_free(&engine->later);
 }
 
 static void forget_peer(struct list *jobs, const struct engine_peer *peer)

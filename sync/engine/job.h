@@ -40,6 +40,7 @@ struct job {
 	struct engine *engine;
 	struct engine_peer *peer; /* NULL: none, or gone since */
 	uint64_t notes_before;	  /* the stamper's notes_changed when it went to the writer */
+	bool needs_slice; /* Set by `prepare` after an unfinished scan.  It then runs again. */
 	bool was_too_large;	  /* etcd refused its first run (oversize.h) */
 	struct job_steps steps;
 };
@@ -49,9 +50,13 @@ void *job_new(struct engine *engine, const struct job_steps *steps, size_t size)
 void job_add(struct job *job);	       /* gives it away */
 void job_later(struct job *job);       /* as job_add(), at the next tick */
 void jobs_pump(struct engine *engine); /* starts the next job, if one may run */
+void jobs_add_first(struct engine *engine,
+		    struct list *jobs);	   /* from a job's step; empties the list */
+void jobs_continue(struct engine *engine); /* repeats a `prepare` that has set needs_slice */
 void jobs_tick(struct engine *engine);
 void job_returned(struct engine *engine, struct op *op); /* the host's, done */
 void job_free(struct job *job);
+void jobs_free(struct list *jobs);
 void job_fail(struct job *job, enum err e); /* frees it, and ends the engine */
 void jobs_drop(struct engine *engine);	    /* but for the one under way */
 void jobs_forget_peer(struct engine *engine, const struct engine_peer *peer);

@@ -2,6 +2,7 @@
 #include "sync/engine/pass.h"
 
 #include "sync/engine/gate/held_index.h"
+#include "sync/engine/scan_slice.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -13,6 +14,15 @@ struct page {
 	size_t count;
 	bool is_end; /* this page has no keys, and runs the step `end` */
 	bool is_last;
+};
+
+struct range_scan { /* a job that writes nothing, and only keeps the place of its pages */
+	struct job job;
+	struct pass *pass;
+	struct store_keys *keys;
+	pass_wants_fn *wants;
+	bool is_done;
+	struct list pages;
 };
 
 static void pass_unref(struct pass *pass)
@@ -102,7 +112,10 @@ static void send_page(struct pass *pass)
 	struct page *page = pass->page;
 
 	pass->page = NULL;
-	job_add(&page->job);
+	if (pass->scan)
+		list_append(&pass->scan->pages, &page->job.node);
+	else
+		job_add(&page->job);
 }
 
 /* --- keys ------------------------------------------------------------------------------------- */
@@ -124,27 +137,7 @@ bool pass_add(struct pass *pass, struct bytes key)
 	return page->keys && arena_copy(&page->job.arena, key, &page->keys[page->count++]);
 }
 
-enum err pass_add_range(struct pass *pass, struct bytes from, struct bytes end,
-			pass_wants_fn *wants)
-{
-	struct space_reader *reader = &pass->engine->reader;
-	const struct keys_op op = {.key = from, .end = end};
-	struct store_keys *keys = NULL;
-	struct keys_row row;
-	bool found = true;
-	int64_t revision;
-	enum err e = space_keys_open(reader, &op, &keys, &revision);
-
-	while (!e && found) {
-		e = space_keys_next(reader, keys, &row, &found);
-		if (!e && found && wants(pass, &row) && !pass_add(pass, row.key))
-			e = fault(ERR_NOMEM, "the keys of a pass");
-	}
-	store_keys_close(keys);
-	return e;
-}
-
-void pass_end(struct pass *pass, enum err e)
+static void send_last_pages(struct pass *pass, enum err e)
 {
 	if (!e && pass->steps->end) {
 		if (pass->page)
@@ -155,11 +148,89 @@ void pass_end(struct pass *pass, enum err e)
 	}
 	if (e)
 		engine_die(pass->engine, e);
-	if (pass->page && e)
+	if (pass->page && e) {
 		job_free(&pass->page->job);
-	else if (pass->page) {
+		pass->page = NULL;
+	} else if (pass->page) {
 		pass->page->is_last = true;
 		send_page(pass);
 	}
+}
+
+/* --- ranges ----------------------------------------------------------------------------------- */
+
+static enum err read_slice(struct range_scan *scan)
+{
+	struct pass *pass = scan->pass;
+	struct scan_slice slice = scan_slice_begin(pass->engine);
+	enum err e = ERR_OK;
+
+	while (!e && !scan->is_done && scan_slice_allows_read(&slice)) {
+		struct keys_row row;
+		bool found = false;
+
+		e = space_keys_next(&pass->engine->reader, scan->keys, &row, &found);
+		scan->is_done = !found;
+		if (!e && found && scan->wants(pass, &row) && !pass_add(pass, row.key))
+			e = fault(ERR_NOMEM, "the keys of a pass");
+	}
+	return e;
+}
+
+/* Returns BUSY at the end of the scan, so that the job never goes to the writer. */
+static enum err prepare_scan(struct job *job)
+{
+	struct range_scan *scan = container_of(job, struct range_scan, job);
+	enum err e = read_slice(scan);
+
+	job->needs_slice = !e && !scan->is_done;
+	if (job->needs_slice)
+		return ERR_OK;
+	send_last_pages(scan->pass, e);
+	jobs_add_first(job->engine, &scan->pages);
+	return ERR_BUSY;
+}
+
+static void scan_fini(struct job *job)
+{
+	struct range_scan *scan = container_of(job, struct range_scan, job);
+	struct pass *pass = scan->pass;
+
+	store_keys_close(scan->keys);
+	jobs_free(&scan->pages);
+	if (pass->page)
+		job_free(&pass->page->job);
+	pass->page = NULL;
+	pass->scan = NULL;
+	pass_unref(pass);
+}
+
+enum err pass_add_range(struct pass *pass, struct bytes from, struct bytes end,
+			pass_wants_fn *wants)
+{
+	static const struct job_steps steps = {.prepare = prepare_scan, .fini = scan_fini};
+	const struct keys_op op = {.key = from, .end = end};
+	struct range_scan *scan = job_new(pass->engine, &steps, sizeof(*scan));
+	int64_t revision;
+
+	assert(!pass->scan);
+	if (!scan)
+		return ERR_NOMEM;
+	scan->pass = pass;
+	scan->wants = wants;
+	list_init(&scan->pages);
+	pass->scan = scan;
+	pass->owners++;
+	return space_keys_open(&pass->engine->reader, &op, &scan->keys, &revision);
+}
+
+void pass_end(struct pass *pass, enum err e)
+{
+	if (!pass->scan)
+		send_last_pages(pass, e);
+	else if (e)
+		job_fail(&pass->scan->job, e);
+	else
+		job_add(&pass->scan->job);
 	pass_unref(pass);
 }

@@ -31,6 +31,7 @@ struct pass {
 	const struct pass_steps *steps;
 	struct engine *engine;
 	struct page *page; /* the page that is being filled */
+	struct range_scan *scan; /* of pass_add_range(), while it is unfinished */
 	unsigned owners;   /* references from its pages and from the caller */
 	enum err failed;   /* the first error of any page */
 	/* A scope that `end` has retired (stamper_end_before()); freed with the pass. */
@@ -42,7 +43,8 @@ struct pass {
 void *pass_new(struct engine *engine, const struct pass_steps *steps, size_t size);
 bool pass_add(struct pass *pass, struct bytes key); /* false if memory runs out */
 /* Adds the current keys in [from, end) that `wants` accepts.  PASS_ALL as both bounds selects all
- * keys. */
+ * keys.  The revision is pinned now, and read in slices after pass_end(), before any later job
+ * runs.  Add no keys after this call. */
 typedef bool pass_wants_fn(const struct pass *pass, const struct keys_row *row);
 enum err pass_add_range(struct pass *pass, struct bytes from, struct bytes end,
 			pass_wants_fn *wants);

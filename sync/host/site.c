@@ -11,6 +11,7 @@
 #include "sync/host/peer_history.h"
 #include "sync/host/restart_request.h"
 #include "sync/host/root_watch.h"
+#include "sync/host/slice_request.h"
 #include "sync/ledger/identity.h"
 #include "sync/ledger/stamper.h"
 
@@ -271,6 +272,7 @@ static void fill_engine_config(struct sync_site *site)
 			 .now_ms = host_now_ms,
 			 .random = host_random,
 			 .quiet_ms = host_quiet_ms,
+			 .request_slice = slice_request_post,
 			 .notice = host_notice,
 			 .hub_decided = decision_audit,
 			 .health = config->health ? host_health : NULL},
@@ -406,6 +408,7 @@ const char *sync_site_failure(const struct sync_site *site)
 void sync_site_stop(struct sync_site *site)
 {
 	loop_timer_stop(&site->timer);
+	slice_request_cancel(site);
 }
 
 bool sync_site_leave(struct sync_site *site)

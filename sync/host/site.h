@@ -137,6 +137,7 @@ struct sync_site {
 	/* The engine has one op with the store at a time; meanwhile it must not be freed. */
 	struct op *op;
 	struct loop_task op_done;
+	struct slice_request *slice_request; /* that the loop has not run yet, or NULL */
 	struct list conns;
 	struct list histories;	      /* peer_history.h */
 	struct sync_conn *connecting; /* inside engine_connected() */

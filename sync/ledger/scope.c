@@ -40,6 +40,22 @@ enum err scope_new(const struct ledger_config *config, const struct site *clouds
 	return ERR_OK;
 }
 
+enum err scope_copy(const struct scope *scope, struct scope **ret_copy)
+{
+	struct rules_site *sites = calloc(scope->site_count + 1, sizeof(*sites));
+	struct scope *copy = sites ? malloc(sizeof(*copy)) : NULL;
+
+	if (!copy) {
+		free(sites);
+		return fault(ERR_NOMEM, "the scope of %zu hubs", scope->site_count);
+	}
+	*copy = *scope;
+	copy->view.sites = copy->sites =
+		memcpy(sites, scope->sites, scope->site_count * sizeof(*sites));
+	*ret_copy = copy;
+	return ERR_OK;
+}
+
 void scope_free(struct scope *scope)
 {
 	if (scope)

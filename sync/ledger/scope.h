@@ -43,6 +43,7 @@ struct space space_of(const struct ledger_config *config);
 
 enum err scope_new(const struct ledger_config *config, const struct site *clouds,
 		   size_t cloud_count, struct scope **ret_scope);
+enum err scope_copy(const struct scope *scope, struct scope **ret_copy);
 void scope_free(struct scope *scope);
 
 /* Whether this site takes the key: other rules might let it travel.  A peer may have them: what it

@@ -201,6 +201,7 @@ static const struct message_field session_open[] = {
 	[2] = PART_TO(ENUM, session_open, group, GROUPS - 1),
 	[3] = PART(FIXED64, session_open, nonce),
 	[4] = TABLE(AT(session_open, range), range_parts),
+	[5] = PART(BOOL, session_open, takes_progress),
 };
 
 static const struct message_field session_opened[] = {
@@ -212,6 +213,7 @@ static const struct message_field session_opened[] = {
 	[6] = PART(U64, session_opened, key_count),
 	[7] = PART_TO(ARRAY, session_opened, root, STATE_HASH_BYTES),
 	[8] = PART(FIXED64, session_opened, answer),
+	[9] = PART(BOOL, session_opened, is_scanning),
 };
 
 static const struct message_field session_compare[] = {

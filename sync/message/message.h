@@ -112,13 +112,14 @@ struct retry { /* send again from the cursor */
 
 /* --- state mode: the asker compares its keys with the answerer's, fetches what differs -------- */
 
-/* Each side names the conversation by the other's number.  A session_open that comes twice pins
- * another moment under another number, so pages of one moment are never taken for another's. */
+/* Each side names the conversation by the other's number.  Each pinned revision has its own number,
+ * so the pages of two revisions are never mixed. */
 struct session_open {
 	uint64_t session; /* the asker's number, by which it is answered */
 	enum group group;
 	uint64_t nonce; /* of the comparison */
 	struct key_range range;
+	bool takes_progress; /* session_opened.is_scanning */
 };
 
 struct session_opened {
@@ -130,6 +131,7 @@ struct session_opened {
 	struct chain_point chain; /* the group's newest row, or where the log begins; 0: none */
 	uint64_t key_count;
 	uint8_t root[STATE_HASH_BYTES];
+	bool is_scanning; /* Only reports progress: chain, key_count and root are not known yet. */
 };
 
 struct session_compare { /* both ways; body: sync/reconcile */

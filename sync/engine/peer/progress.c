@@ -2,6 +2,7 @@
 #include "sync/engine/peer/progress.h"
 
 #include "sync/engine/peer/peer_lag.h"
+#include "sync/engine/resync/answer.h"
 #include "sync/engine/resync/asking.h"
 
 static void read_inbound(const struct engine_peer *peer, struct direction_progress *in)
@@ -18,7 +19,7 @@ static void read_inbound(const struct engine_peer *peer, struct direction_progre
 		in->position[group] = record ? record->cursors[group] : 0;
 		in->partial_bytes[group] = peer->transfers.in[group].received.size;
 	}
-	in->pages = peer->connection.pages_merged;
+	in->pages = peer->connection.pages_merged + peer->job_slices;
 	if (!engine->asking) /* an engine runs one resync at a time; other peers wait for it */
 		return;
 	in->partial_bytes[engine->asking->group] += peer->transfers.in[LANE_PAGES].received.size;
@@ -43,14 +44,14 @@ static void read_outbound(const struct engine_peer *peer, struct direction_progr
 		out->attempt[group] = push->stream;
 		out->partial_bytes[group] = bytes_acked(peer, group);
 	}
-	out->pages = peer->connection.pages_stored;
+	out->pages = peer->connection.pages_stored + peer->job_slices;
 	if (!peer->answering)
 		return;
 	out->partial_bytes[peer->open.group] += bytes_acked(peer, LANE_PAGES);
-	out->resync = peer->open.session;
+	out->resync = peer->answering->first_session;
 	/* Health reports count too, so a peer that is busy with a long reveal is not stalled.  A
 	 * site whose reveal makes no progress reports that itself. */
-	out->resync_position = peer->status.bytes_sent;
+	out->resync_position = peer->status.bytes_sent + peer->answering->slices;
 }
 
 void engine_peer_progress(const struct engine_peer *peer, struct peer_progress *ret_progress)

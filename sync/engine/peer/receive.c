@@ -3,6 +3,7 @@
 #include "sync/engine/decision/held_reporter.h"
 #include "sync/engine/decision/site_holds.h"
 #include "sync/engine/gate/gated.h"
+#include "sync/engine/resync/answer.h"
 #include "sync/engine/resync/asking.h"
 
 #include <stdio.h>

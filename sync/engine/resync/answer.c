@@ -1,27 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* answer.c - a comparison of states that a peer asks for. */
-#include "sync/engine/incarnation/horizon.h"
-#include "sync/engine/recovery/recovery.h"
-#include "sync/engine/resync/cover.h"
+/* answer.c - answers the comparisons and fetches of a peer's full resync. */
+#include "sync/engine/resync/answer.h"
+
+#include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/mismatch.h"
-#include "sync/engine/resync/rollback.h"
-#include "sync/ledger/unseen.h"
 
 #include <stdlib.h>
 
-struct answering {
-	uint64_t session; /* the asker's number */
-	uint64_t number;  /* ours */
-	uint64_t nonce;
-	struct snapshot *snapshot;
-	struct unseen_index unseen; /* the whole journal, read for the first page */
-	bool has_unseen;
-	bool has_sent_keys; /* in the last page; the peer stores it before it asks for more */
-	struct timed_batch compared;
-	int64_t opened_ms;
-	struct suspension suspension;
-	bool is_stuck; /* a key is too large for the peer */
-};
+#define PAGE_READ_MS 500 /* On a slow disk, a page has fewer keys, so that it is not late. */
 
 static void answering_free(struct answering *answering)
 {
@@ -50,12 +36,12 @@ void answer_suspend(struct engine_peer *peer)
 {
 	struct answering *answering = peer->answering;
 
-	if (answering && suspension_begin(peer, answering->opened_ms, &answering->suspension)) {
+	if (answering &&
+	    suspension_begin(peer, answering->origin.since_ms, &answering->suspension)) {
 		answer_drop_suspended(peer->engine);
 		transfer_cancel(peer, LANE_PAGES);
 		answering->has_sent_keys = false;
 		answering->compared.size = 0;
-		answering->snapshot->namespaces = bytes_of(NULL, 0); /* They are the peer's. */
 		peer->engine->suspended_answer = answering;
 		peer->answering = NULL;
 	}
@@ -106,91 +92,31 @@ void answer_closed(struct engine_peer *peer, const struct session_close *closed)
 	answer_close(peer);
 }
 
-static void no_session(struct engine_peer *peer)
+/* Returns NULL after refusing the request. */
+static struct answering *use_answering(struct engine_peer *peer, uint64_t number)
 {
-	engine_refuse(peer, REFUSED_SESSION, "the requested full resync is not in progress here");
-}
+	struct answering *answering = find_answering(peer, number);
 
-void answer_open(struct engine_peer *peer, const struct session_open *open)
-{
-	const struct answering *suspended = peer->engine->suspended_answer;
-
-	if (suspended && !memcmp(&suspended->suspension.peer.site, &peer->actor.site, SITE_BYTES))
-		answer_drop_suspended(peer->engine);
-	answer_close(peer);
-	peer->open = *open;
-	peer->open.range = (struct key_range){0}; /* all keys are compared, whatever it says */
-	peer->has_open = true;
-}
-
-static enum err say_opened(struct engine_peer *peer)
-{
-	struct answering *answering = peer->answering;
-	struct engine *engine = peer->engine;
-	struct message message = {.kind = MESSAGE_SESSION_OPENED};
-	struct session_opened *opened = &message.as.session_opened;
-	enum err e;
-
-	*opened = (struct session_opened){
-		.session = answering->session,
-		.answer = answering->number,
-		.incarnation = engine->clock.self.incarnation,
-		.revision = answering->snapshot->revision,
-		.chain = answering->snapshot->chain,
-		.key_count = answering->snapshot->sequence.count,
-	};
-	sequence_root(&answering->snapshot->sequence, opened->root);
-	e = cover_is_mute(engine) ? ERR_OK
-				  : vector_copy(&answering->snapshot->vector, &opened->vector);
-	return e ? e : engine_send(peer, &message);
-}
-
-static enum err open_now(struct engine_peer *peer)
-{
-	struct answering *answering = calloc(1, sizeof(*answering));
-	struct engine *engine = peer->engine;
-	enum err e;
-
-	if (!answering)
-		return fault(ERR_NOMEM, "a comparison");
-	answering->session = peer->open.session;
-	answering->number = engine_random(engine) | 1;
-	answering->nonce = peer->open.nonce;
-	answering->opened_ms = engine_now(engine);
-	peer->answering = answering;
-	peer->has_open = false;
-	e = snapshot_new(engine, peer->open.group, peer, &peer->pushes[peer->open.group].has,
-			 &answering->snapshot);
-	return e ? e : say_opened(peer);
-}
-
-void answer_pump(struct engine_peer *peer)
-{
-	enum err e;
-
-	/* Before its answer came this site may have been set back and not know it. */
-	if (!peer->has_open || !peer->is_ready || peer->engine->running ||
-	    !engine_is_ready(peer->engine) || rollback_holds_answers(peer->engine) ||
-	    (cover_is_mute(peer->engine) && !recovery_is_deadlocked(peer)) || !horizon_open(peer))
-		return;
-	e = open_now(peer);
-	if (e)
-		engine_die(peer->engine, e);
+	if (!answering || answering->number != number || !answering->snapshot->is_complete) {
+		engine_refuse(peer, REFUSED_SESSION,
+			      "the requested full resync is not in progress here");
+		return NULL;
+	}
+	answering->is_used = answering->is_reported = true;
+	return answering;
 }
 
 void answer_compare(struct engine_peer *peer, const struct session_compare *compare)
 {
-	struct answering *answering = find_answering(peer, compare->session);
+	struct answering *answering = use_answering(peer, compare->session);
 	struct message message = {.kind = MESSAGE_SESSION_COMPARE};
 	struct buffer body = BUFFER_INIT(2 * MIB);
 	struct reconcile reconcile;
 	bool done = false;
 	enum err e;
 
-	if (!answering || answering->number != compare->session) {
-		no_session(peer);
+	if (!answering)
 		return;
-	}
 	pace_answered(&peer->transfers.pace, &answering->compared, engine_now(peer->engine));
 	reconcile = (struct reconcile){
 		.sequence = &answering->snapshot->sequence,
@@ -230,6 +156,7 @@ static enum err make_page(struct engine_peer *peer, const struct session_fetch *
 	const struct claims *claims = &answering->snapshot->claims;
 	struct apply_row key;
 	size_t bytes = 0, bytes_read = 0;
+	int64_t until_ms;
 	enum err e = ERR_OK;
 
 	page->session = answering->session;
@@ -239,6 +166,7 @@ static enum err make_page(struct engine_peer *peer, const struct session_fetch *
 	if (!answering->has_unseen)
 		e = unseen_index_load(&answering->unseen, &engine->reader, 0, REV_MAIN_MAX);
 	answering->has_unseen = true;
+	until_ms = engine_now(engine) + PAGE_READ_MS;
 	/* What does not fit is asked for again. */
 	while (!e && page->entry_count < count && bytes < engine->config.window_bytes &&
 	       bytes < peer->transfers.pace.size && bytes_read < PAGE_BYTES_MAX) {
@@ -258,6 +186,8 @@ static enum err make_page(struct engine_peer *peer, const struct session_fetch *
 		bytes += entry_bytes(entry);
 		answering->has_sent_keys |= !entry->is_private;
 		page->entry_count++;
+		if (engine_now(engine) >= until_ms)
+			break;
 	}
 	if (!e)
 		e = unseen_index_fill(&answering->unseen, page->entries, page->entry_count, arena);
@@ -340,15 +270,13 @@ static void say_page(struct engine_peer *peer, const struct session_fetch *fetch
 
 void answer_fetch(struct engine_peer *peer, const struct session_fetch *fetch)
 {
-	struct answering *answering = find_answering(peer, fetch->session);
+	struct answering *answering = use_answering(peer, fetch->session);
 	struct buffer page = BUFFER_INIT(0);
 	size_t count = fetch->key_count;
 	enum err e;
 
-	if (!answering || answering->number != fetch->session) {
-		no_session(peer);
+	if (!answering)
 		return;
-	}
 	pace_answered(&peer->transfers.pace, &answering->compared, engine_now(peer->engine));
 	transfer_answered(peer, LANE_PAGES, 0);
 	peer->connection.pages_stored += answering->has_sent_keys && !fetch->from;

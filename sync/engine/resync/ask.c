@@ -5,7 +5,10 @@
  *
  * Keys that other merges write meanwhile are fetched too, at the peer's pinned moment, before the
  * reveal: else a key that the peer had deleted could have come in unseen.  One comparison at a
- * time; one that breaks off leaves nothing to undo, and the next finds only what is left. */
+ * time; one that breaks off leaves nothing to undo, and the next finds only what is left.
+ *
+ * Both sides scan their pinned revisions at the same time.  This side must pin after the peer.
+ * Otherwise, it could miss a key that it created and that the peer deleted in between. */
 #include "sync/engine/recovery/recovery.h"
 #include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/cover.h"
@@ -14,6 +17,8 @@
 #include <stdlib.h>
 
 #define FETCH_EARLY_AFTER_MS 1000
+#define PATIENCE_MS 30000 /* without progress at the peer, a resync starts again */
+#define PATIENCE_DOUBLINGS_MAX 7 /* about an hour */
 
 /* --- opening ---------------------------------------------------------------------------------- */
 
@@ -26,6 +31,7 @@ static void say_open(struct asking *asking)
 		.group = asking->group,
 		.nonce = asking->nonce,
 		.range = {bytes_of("\0", 1), bytes_of(NULL, 0)},
+		.takes_progress = true,
 	};
 	engine_send(asking->peer, &message);
 }
@@ -60,15 +66,37 @@ static void start(struct engine_peer *peer, enum group group)
 	say_open(asking);
 }
 
-#define ASK_PATIENCE_MS 30000 /* without an answer a comparison starts over */
+/* A peer may be scanning without reporting progress.  A new request can make it start again, so the
+ * wait for its first answer doubles each time.  The peer remembers a request that it cannot answer
+ * yet, so a long wait delays nothing. */
+static int64_t patience_ms(const struct asking *asking)
+{
+	return asking->answer ? PATIENCE_MS : (int64_t)PATIENCE_MS << asking->peer->resync_timeouts;
+}
+
+/* It takes two ticks, because the answer may be waiting for this thread at the first one. */
+void ask_tick(struct engine *engine)
+{
+	struct asking *asking = engine->asking;
+	bool was_overdue, waits_for_peer;
+
+	if (!asking)
+		return;
+	was_overdue = asking->is_overdue;
+	waits_for_peer = asking->peer && !asking->is_ending && asking->done == asking->came;
+	asking->is_overdue = waits_for_peer &&
+			     engine_waited_ms(asking->peer, asking->moved_ms) > patience_ms(asking);
+	if (!was_overdue || !asking->is_overdue)
+		return;
+	if (!asking->answer && asking->peer->resync_timeouts < PATIENCE_DOUBLINGS_MAX)
+		asking->peer->resync_timeouts++;
+	ask_end(engine);
+}
 
 void ask_pump(struct engine *engine)
 {
 	if (engine->asking && !engine->asking->peer)
 		ask_resume(engine);
-	if (engine->asking && engine->asking->peer && !engine->asking->is_ending &&
-	    engine_waited_ms(engine->asking->peer, engine->asking->moved_ms) > ASK_PATIENCE_MS)
-		ask_end(engine);
 	if (engine->asking || !engine_is_ready(engine) || cover_is_changing(engine))
 		return;
 	/* The new resync reads the stage, so an earlier one must have finished writing it. */
@@ -133,7 +161,7 @@ void ask_compare(struct engine_peer *peer, const struct session_compare *compare
 	enum err e;
 
 	if (!ask_is_for(peer->engine, peer) || asking->session != compare->session ||
-	    !asking->mine || asking->is_compared || asking->next_compare.size)
+	    !asking->has_begun || asking->is_compared || asking->next_compare.size)
 		return;
 	asking->moved_ms = engine_now(peer->engine);
 	pace_answered(&peer->transfers.pace, &asking->compared, asking->moved_ms);
@@ -151,39 +179,67 @@ void ask_compare(struct engine_peer *peer, const struct session_compare *compare
 		asking_say_compare(asking);
 }
 
-/* Keys that differ may all be such as one side keeps to itself. */
-static void note_root(struct asking *asking, const uint8_t root[STATE_HASH_BYTES], bool is_equal)
+/* --- scanning --------------------------------------------------------------------------------- */
+
+static enum err pin(struct asking *asking)
 {
-	if (asking->group != GROUP_CORE || !vector_equal(&asking->mine->vector, &asking->theirs))
-		return;
-	/* What is taken from now on is still to come: cover.h.  And rows of a job that is not done
-	 * may be there already, which the vector does not name. */
-	if (asking->engine->cover.is_stale[asking->group] || asking->engine->running)
-		return;
-	memcpy(asking->root, root, sizeof(asking->root));
-	asking->is_doubted = true;
-	if (is_equal)
-		asking_judge(asking, true);
+	struct engine *engine = asking->engine;
+	enum err e =
+		snapshot_new(engine, asking->group, asking->peer, &asking->theirs, &asking->mine);
+
+	if (e)
+		return e;
+	/* A stale group still lacks keys (cover.h).  A running job may have written rows that the
+	 * vector does not cover yet. */
+	asking->has_equal_vectors = asking->group == GROUP_CORE && !engine->running &&
+				    !engine->cover.is_stale[asking->group] &&
+				    vector_equal(&asking->mine->vector, &asking->theirs);
+	asking->is_doubted = asking->has_equal_vectors;
+	return ERR_OK;
 }
 
-static enum err pin(struct asking *asking, const struct session_opened *opened)
+static enum err scan(struct asking *asking)
+{
+	struct scan_slice slice = scan_slice_begin(asking->engine);
+	enum err e = snapshot_scan(asking->mine, &slice);
+
+	if (!e && asking->mine->is_complete) {
+		sequence_root(&asking->mine->sequence, asking->root);
+		e = asking_reuse(asking, &slice);
+	}
+	asking->moved_ms = engine_now(asking->engine);
+	return e;
+}
+
+/* A fetch without keys shows the peer that its resync is not stalled, and makes it keep its pinned
+ * revision after a reconnect.  A periodic check needs neither. */
+static void report_scan(struct asking *asking)
+{
+	struct message message = {.kind = MESSAGE_SESSION_FETCH};
+
+	if (asking->peer->pulls[asking->group].on)
+		return;
+	message.as.session_fetch.session = asking->answer;
+	asking->reported_ms = engine_now(asking->engine);
+	engine_send(asking->peer, &message);
+}
+
+static enum err begin_comparing(struct asking *asking)
 {
 	uint8_t root[STATE_HASH_BYTES];
 	struct reconcile reconcile;
-	enum err e = snapshot_new(asking->engine, asking->group, asking->peer, &asking->theirs,
-				  &asking->mine);
+	enum err e = mismatch_want_all(asking);
 
 	if (e)
 		return e;
+	asking->has_begun = true;
+	/* Different roots prove nothing yet, because one side may keep those keys to itself. */
+	if (asking->has_equal_vectors && !memcmp(asking->root, asking->their_root, sizeof(root))) {
+		asking->is_doubted = true;
+		asking_judge(asking, true);
+	}
 	sequence_root(&asking->mine->sequence, root);
-	note_root(asking, root, !memcmp(root, opened->root, sizeof(root)));
-	e = asking_reuse(asking);
-	if (!e)
-		e = mismatch_want_all(asking);
-	if (e)
-		return e;
-	sequence_root(&asking->mine->sequence, root);
-	if (!memcmp(root, opened->root, sizeof(root))) {
+	if (!memcmp(root, asking->their_root, sizeof(root))) {
 		compared(asking);
 		return ERR_OK;
 	}
@@ -194,6 +250,36 @@ static enum err pin(struct asking *asking, const struct session_opened *opened)
 	return e;
 }
 
+void ask_continue(struct engine *engine)
+{
+	struct asking *asking = engine->asking;
+	enum err e;
+
+	if (!asking || !asking->mine || asking->has_begun)
+		return;
+	e = asking->reuse.cursor.is_done ? ERR_OK : scan(asking);
+	if (!e && asking->peer && asking->has_their_root) {
+		if (asking->reuse.cursor.is_done)
+			e = begin_comparing(asking);
+		else if (asking->moved_ms - asking->reported_ms >= SCAN_REPORT_MS)
+			report_scan(asking);
+	}
+	if (e)
+		asking_abort(engine, e);
+}
+
+void asking_repeat(struct asking *asking)
+{
+	if (asking->has_begun) {
+		asking_go_on(asking);
+	} else if (!asking->has_their_root) {
+		say_open(asking);
+	} else {
+		report_scan(asking);
+		ask_continue(asking->engine);
+	}
+}
+
 /* A comparison that nothing but the time called for waits while the log has more to tell.  At a
  * busy site that may be always, so one that the peer has requested does not wait (mismatch.h). */
 static bool is_premature(struct asking *asking)
@@ -202,32 +288,56 @@ static bool is_premature(struct asking *asking)
 	       !engine_has(asking->engine, asking->group, &asking->theirs);
 }
 
+/* Returns false if the resync has ended. */
+static bool take_first_answer(struct asking *asking, const struct session_opened *opened)
+{
+	struct engine_peer *peer = asking->peer;
+	struct engine *engine = asking->engine;
+	enum err e = vector_copy(&opened->vector, &asking->theirs);
+
+	asking->opened_ms = asking->reported_ms = engine_now(engine);
+	if (asking->opened_ms - asking->moved_ms <= PATIENCE_MS)
+		peer->resync_timeouts = 0;
+	asking->answer = opened->answer;
+	asking->revision = opened->revision;
+	asking->incarnation = opened->incarnation;
+	if (!e && is_premature(asking)) {
+		peer->pulls[asking->group].wanted = false;
+		ask_end(engine);
+		return false;
+	}
+	peer->has_mismatches &= asking->group != GROUP_CORE;
+	if (!e)
+		e = pin(asking);
+	if (e)
+		asking_abort(engine, e);
+	return !e;
+}
+
 void ask_opened(struct engine_peer *peer, const struct session_opened *opened)
 {
 	struct engine *engine = peer->engine;
 	struct asking *asking = engine->asking;
-	enum err e;
 
-	if (!ask_is_for(engine, peer) || asking->session != opened->session || asking->answer) {
-		/* Of one that is over, or once more: whatever is pinned for it is not needed. */
+	if (!ask_is_for(engine, peer) || asking->session != opened->session ||
+	    asking->has_their_root) {
+		/* The answer is late or repeated, so the peer need not keep what it has pinned. */
 		if (!ask_is_for(engine, peer) || asking->answer != opened->answer)
 			asking_close(peer, opened->answer);
 		return;
 	}
-	asking->moved_ms = asking->opened_ms = engine_now(engine);
-	asking->answer = opened->answer;
-	asking->revision = opened->revision;
-	asking->incarnation = opened->incarnation;
-	asking->chain = opened->chain;
-	e = vector_copy(&opened->vector, &asking->theirs);
-	if (!e && is_premature(asking)) {
-		peer->pulls[asking->group].wanted = false;
+	/* The peer has pinned again, and later than this side.  The next resync takes over its scan. */
+	if (asking->mine && asking->answer != opened->answer) {
 		ask_end(engine);
 		return;
 	}
-	peer->has_mismatches &= asking->group != GROUP_CORE;
-	if (!e)
-		e = pin(asking, opened);
-	if (e)
-		asking_abort(engine, e);
+	if (!asking->mine && !take_first_answer(asking, opened))
+		return;
+	asking->moved_ms = engine_now(engine);
+	if (!opened->is_scanning) {
+		asking->has_their_root = true;
+		asking->chain = opened->chain;
+		memcpy(asking->their_root, opened->root, sizeof(asking->their_root));
+	}
+	ask_continue(engine);
 }

@@ -15,13 +15,6 @@ struct reused_key {
 	struct state_hash hash;
 };
 
-struct reused_keys {
-	struct asking *asking;
-	struct reused_key *list;
-	size_t count;
-	size_t capacity;
-};
-
 enum err asking_overlap(struct asking *asking, struct bytes key, struct arena *scratch,
 			uint64_t *ret_overlap)
 {
@@ -50,8 +43,8 @@ static enum err hash_of(const struct entry *entry, struct arena *scratch,
  * may have moved them to its journal or made the key private, and only a new entry says so. */
 static enum err add_key(void *context, const struct staged_key *staged, struct arena *scratch)
 {
-	struct reused_keys *reused = context;
-	struct asking *asking = reused->asking;
+	struct asking *asking = context;
+	struct stage_reuse *reused = &asking->reuse;
 	const struct entry *entry = &staged->entry;
 	struct reused_key key = {.exists = entry->meta.size > 0};
 	uint64_t overlap = 0;
@@ -88,7 +81,7 @@ static enum err copy_range(const struct sequence *from, size_t begin, size_t end
 	return e;
 }
 
-static enum err substitute(struct sequence *local, struct reused_keys *reused)
+static enum err substitute(struct sequence *local, struct stage_reuse *reused)
 {
 	struct sequence result = {0};
 	size_t next = 0;
@@ -112,17 +105,20 @@ static enum err substitute(struct sequence *local, struct reused_keys *reused)
 	return e;
 }
 
-enum err asking_reuse(struct asking *asking)
+enum err asking_reuse(struct asking *asking, struct scan_slice *slice)
 {
-	struct reused_keys reused = {.asking = asking};
-	enum err e = stage_scan(&asking->stage, add_key, &reused);
+	struct stage_reuse *reused = &asking->reuse;
+	enum err e = stage_scan(&asking->stage, &reused->cursor, slice, add_key, asking);
 
-	if (!e && reused.count && !mistake(&asking->engine->config.ledger, MISTAKE_STALE_STAGE)) {
+	if (e || !reused->cursor.is_done)
+		return e;
+	if (reused->count && !mistake(&asking->engine->config.ledger, MISTAKE_STALE_STAGE)) {
 		asking->is_doubted = false; /* A staged key need not differ from the local one. */
-		e = substitute(&asking->mine->sequence, &reused);
+		e = substitute(&asking->mine->sequence, reused);
 	}
 	asking->lacks_room =
-		reused.count && !stage_fits(&asking->stage, asking->staged_bytes + PAGE_BYTES_MAX);
-	free(reused.list);
+		reused->count && !stage_fits(&asking->stage, asking->staged_bytes + PAGE_BYTES_MAX);
+	free(reused->list);
+	reused->list = NULL;
 	return e;
 }

@@ -60,6 +60,8 @@ void ask_end(struct engine *engine)
 	arena_fini(&asking->arena);
 	buffer_fini(&asking->pieces);
 	buffer_fini(&asking->next_compare);
+	buffer_fini(&asking->reuse.cursor.next_key);
+	free(asking->reuse.list);
 	free(asking->keys);
 	free(asking);
 }

@@ -8,6 +8,13 @@
 #include "sync/engine/resync/stage.h"
 #include "sync/engine/resync/suspend.h"
 
+struct stage_reuse { /* ask_reuse.c */
+	struct reused_key *list;
+	size_t count;
+	size_t capacity;
+	struct stage_cursor cursor;
+};
+
 struct asking {
 	struct engine *engine;
 	struct engine_peer *peer; /* NULL while it is suspended */
@@ -28,6 +35,13 @@ struct asking {
 	int64_t revision;     /* of the peer's log */
 	uint32_t incarnation;
 	struct chain_point chain;
+	bool has_their_root; /* The peer has finished its scan, and `chain` is known too. */
+	uint8_t their_root[STATE_HASH_BYTES];
+	bool has_equal_vectors; /* at the two pinned revisions */
+	struct stage_reuse reuse;
+	bool has_begun;	     /* Both scans have ended, and the first round was computed. */
+	int64_t reported_ms; /* when the peer was last shown that the scan progresses */
+	bool is_overdue;     /* at the previous tick */
 	/* Both sides have the same vector and other keys: asking_judge() says what that means. */
 	bool is_doubted;
 	uint8_t root[STATE_HASH_BYTES]; /* this side's */
@@ -62,6 +76,12 @@ static inline size_t compare_bytes_max(const struct engine_peer *peer)
 }
 
 void ask_pump(struct engine *engine);
+/* Ends a resync for which the peer has shown no progress for too long. */
+void ask_tick(struct engine *engine);
+/* Reads the next slice of this side's scan, and begins to compare once both scans have ended. */
+void ask_continue(struct engine *engine);
+/* On a new connection, repeats the request that the resync is waiting for. */
+void asking_repeat(struct asking *asking);
 void ask_opened(struct engine_peer *peer, const struct session_opened *opened);
 void ask_compare(struct engine_peer *peer, const struct session_compare *compare);
 void ask_page(struct engine_peer *peer, struct inbound *inbound);
@@ -91,8 +111,8 @@ void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t 
 /* Counts the page's keys as received. */
 void asking_note_page(struct asking *asking, const struct session_page *page);
 
-/* ask_reuse.c: call before the comparison begins. */
-enum err asking_reuse(struct asking *asking);
+/* ask_reuse.c: call it before the comparison begins, until reuse.cursor.is_done is set. */
+enum err asking_reuse(struct asking *asking, struct scan_slice *slice);
 /* Computes stage_overlap() for the key at both pinned revisions. */
 enum err asking_overlap(struct asking *asking, struct bytes key, struct arena *scratch,
 			uint64_t *ret_overlap);

@@ -27,28 +27,29 @@ static struct asking *asking_of(const struct revealing *reveal)
 /* No other job runs from here to the last commit, so the stage is final. */
 static enum err prepare_first(struct revealing *reveal)
 {
-	struct engine *engine = reveal->stage.engine;
 	struct asking *asking = asking_of(reveal);
-	enum err e;
 
 	if (!asking || memcmp(&asking->peer->actor.site, &reveal->stage.peer, SITE_BYTES) != 0)
 		return ERR_BUSY;
 	reveal->is_late = asking->asked < asking->count;
 	if (reveal->is_late)
 		return ERR_BUSY;
-	e = revealing_describe(reveal, asking);
-	if (!e)
-		e = reveal_order_load(&reveal->order, &reveal->stage, &reveal->record);
-	if (!e && reveal->order.staged_bytes)
-		e = stage_check_room(&reveal->stage, asking->peer, reveal->order.staged_bytes);
+	reveal->source = suspension_of(asking->peer);
+	return revealing_describe(reveal, asking);
+}
+
+static enum err accept_order(struct revealing *reveal)
+{
+	struct revealed_rows *rows = &reveal->stage.engine->revealed[reveal->stage.group];
+	enum err e;
+
+	if (reveal->is_resumed || !reveal->order.staged_bytes)
+		return ERR_OK;
+	e = stage_check_room(&reveal->stage, reveal->batch.job.peer, reveal->order.staged_bytes);
 	if (e)
 		return e;
-	if (reveal->order.staged_bytes) {
-		struct revealed_rows *rows = &engine->revealed[reveal->stage.group];
-
-		revset_fini(&rows->revisions);
-		rows->source = suspension_of(asking->peer);
-	}
+	revset_fini(&rows->revisions);
+	rows->source = reveal->source;
 	return ERR_OK;
 }
 
@@ -145,12 +146,22 @@ static enum err prepare_merge(struct revealing *reveal)
 static enum err prepare_order(struct revealing *reveal)
 {
 	struct engine *engine = reveal->stage.engine;
+	struct asking *asking = asking_of(reveal);
 	enum err e;
 
 	/* A server that turns out to be a copy leaves the rollback to its original. */
 	reveal->record.rolls_back &= rollback_is_due(engine, reveal->stage.group);
-	e = reveal->is_resumed ? reveal_order_load(&reveal->order, &reveal->stage, &reveal->record)
-			       : prepare_first(reveal);
+	e = reveal->is_resumed || reveal->is_order_slow ? ERR_OK : prepare_first(reveal);
+	if (!e)
+		e = reveal_order_load(&reveal->order, &reveal->stage, &reveal->record);
+	if (!e && !reveal->order.cursor.is_done) {
+		reveal->is_order_slow = reveal->batch.job.needs_slice = true;
+		if (asking)
+			asking->moved_ms = engine_now(engine);
+		return ERR_OK;
+	}
+	if (!e)
+		e = accept_order(reveal);
 	reveal->has_order = !e;
 	if (!e && reveal->record.rolls_back)
 		engine_notice(engine, NOTICE_ROLLBACK, reveal->batch.job.peer, bytes_of(NULL, 0),
@@ -159,13 +170,24 @@ static enum err prepare_order(struct revealing *reveal)
 	return e;
 }
 
+/* A new incarnation ends the resync too, and nothing may be merged then. */
+static bool is_abandoned(const struct revealing *reveal)
+{
+	return !reveal->is_committed && !asking_of(reveal) &&
+	       !(reveal->is_order_slow && engine_is_ready(reveal->stage.engine));
+}
+
 static enum err prepare_commit(struct job *job)
 {
 	struct revealing *reveal = revealing_of(job);
 	enum err e = reveal->has_order ? ERR_OK : prepare_order(reveal);
 
-	if (!e && !reveal->is_committed && !asking_of(reveal))
+	if (!e && is_abandoned(reveal))
 		e = ERR_BUSY;
+	if (!e && job->needs_slice) {
+		job->engine->reveal = job;
+		return ERR_OK;
+	}
 	if (!e)
 		e = load_entries(reveal);
 	if (!e)

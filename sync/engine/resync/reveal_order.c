@@ -135,19 +135,27 @@ enum err reveal_order_load(struct reveal_order *order, const struct stage *stage
 			   const struct reveal_record *record)
 {
 	struct order_loading loading = {order, stage->engine, record};
+	struct scan_slice slice = scan_slice_begin(stage->engine);
 	enum err e;
 
-	reveal_order_fini(order);
-	arena_init(&order->arena, KEYS_BYTES_MAX);
-	e = stage_scan(stage, add_key, &loading);
-	if (!e && order->count)
+	if (!order->cursor.next_key.size) {
+		reveal_order_fini(order);
+		arena_init(&order->arena, KEYS_BYTES_MAX);
+	}
+	e = stage_scan(stage, &order->cursor, &slice, add_key, &loading);
+	if (e) /* The next call starts again. */
+		order->cursor.next_key.size = 0;
+	if (e || !order->cursor.is_done)
+		return e;
+	if (order->count)
 		qsort(order->keys, order->count, sizeof(*order->keys), compare_keys);
-	return e ? e : change_order_sort(order->keys, order->count);
+	return change_order_sort(order->keys, order->count);
 }
 
 void reveal_order_fini(struct reveal_order *order)
 {
 	free(order->keys);
+	buffer_fini(&order->cursor.next_key);
 	arena_fini(&order->arena);
 	*order = (struct reveal_order){0};
 }

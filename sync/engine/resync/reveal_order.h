@@ -31,8 +31,10 @@ struct reveal_order {
 	size_t capacity;
 	size_t staged_bytes; /* of the keys that need a merge */
 	struct arena arena;
+	struct stage_cursor cursor;
 };
 
+/* Reads the next slice of the stage.  The order is complete when cursor.is_done is set. */
 enum err reveal_order_load(struct reveal_order *order, const struct stage *stage,
 			   const struct reveal_record *record);
 void reveal_order_fini(struct reveal_order *order);

@@ -16,6 +16,8 @@ struct revealing {
 	struct chain_point chain; /* of the peer's pinned revision */
 	struct reveal_order order;
 	bool has_order;
+	bool is_order_slow; /* It has taken several slices, so the reveal outlasts its connection. */
+	struct suspension source; /* the two servers when the reveal began */
 	size_t begin, end;	/* the keys of the current commit, as indexes into the order */
 	int64_t first_revision; /* of the first commit that merged a key */
 	bool is_late;		/* More keys have to be fetched first. */

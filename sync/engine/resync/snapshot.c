@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #define SNAPSHOT_BYTES_MAX (512 * MIB) /* of the keys alone */
+#define LOG_READ_ROWS 32 /* at a time; each row can be a read from the disk */
 
 static void note_row(struct snapshot *snapshot, const struct keys_row *row, uint64_t tag)
 {
@@ -64,8 +65,7 @@ static enum err add_key(struct snapshot *snapshot, const struct keys_row *row, s
 	enum group group;
 	enum err e;
 
-	if (!scope_tells(snapshot->engine->stamper->scope, row->key, row->meta, &group) ||
-	    group != snapshot->group)
+	if (!scope_tells(snapshot->scope, row->key, row->meta, &group) || group != snapshot->group)
 		return ERR_OK;
 	arena_reset(arena);
 	e = row_meta_decode(row->meta, arena, &meta);
@@ -73,7 +73,8 @@ static enum err add_key(struct snapshot *snapshot, const struct keys_row *row, s
 		return e;
 	note_row(snapshot, row, meta.tag);
 	if (row->is_lost || is_nothing(snapshot, row, &meta) ||
-	    !rules_covers(snapshot->engine->config.ledger.rules, snapshot->namespaces, row->key))
+	    !rules_covers(snapshot->scope->view.rules, bytes_of_string(snapshot->namespaces),
+			  row->key))
 		return ERR_OK;
 	e = entry_hash(snapshot->engine, &snapshot->counted, &key, arena, &hash);
 	if (!e && !arena_copy(&snapshot->arena, row->key, &kept))
@@ -90,8 +91,7 @@ static enum err note_log_row(void *context, const struct log_row *row)
 	enum group group;
 	enum err e;
 
-	if (!scope_tells(snapshot->engine->stamper->scope, row->key, row->meta, &group) ||
-	    group != snapshot->group)
+	if (!scope_tells(snapshot->scope, row->key, row->meta, &group) || group != snapshot->group)
 		return ERR_OK;
 	arena_init(&arena, KEY_ARENA_BYTES);
 	e = row_meta_decode(row->meta, &arena, &meta);
@@ -106,34 +106,47 @@ static enum err note_log_row(void *context, const struct log_row *row)
  * restored (was_unread() in memory.c). */
 static enum err note_deletions(struct snapshot *snapshot)
 {
-	int64_t from;
-	enum err e;
+	struct engine *engine = snapshot->engine;
+	struct log_op op = {.to = snapshot->revision,
+			    .rows_max = LOG_READ_ROWS,
+			    .bytes_max = WINDOW_BYTES_DEFAULT,
+			    .no_values = true};
+	enum err e = ERR_OK;
 
-	do {
-		from = MAX(snapshot->chain.revision, store_swept(snapshot->engine->store));
-		e = space_log_all(&snapshot->engine->reader, from, snapshot->revision, note_log_row,
-				  snapshot, NULL);
-	} while (e == ERR_COMPACTED && from < store_swept(snapshot->engine->store));
-	return e;
+	op.from = MAX(snapshot->log_read_to, store_swept(engine->store));
+	snapshot->log_read_to = op.from;
+	if (op.from < op.to)
+		e = space_log(&engine->reader, &op, note_log_row, snapshot, &snapshot->log_read_to);
+	if (e)
+		return e == ERR_COMPACTED && op.from < store_swept(engine->store) ? ERR_OK : e;
+	snapshot->is_complete = snapshot->log_read_to >= op.to;
+	if (snapshot->is_complete)
+		note_beginning(snapshot);
+	return ERR_OK;
 }
 
-static enum err read_keys(struct snapshot *snapshot)
+static enum err read_key(struct snapshot *snapshot, struct arena *arena)
 {
 	struct keys_row row;
+	bool found = false;
+	enum err e = space_keys_next(&snapshot->engine->reader, snapshot->pinned, &row, &found);
+
+	if (e || found)
+		return e ? e : add_key(snapshot, &row, arena);
+	snapshot->has_keys = true;
+	snapshot->log_read_to = snapshot->chain.revision;
+	return ERR_OK;
+}
+
+enum err snapshot_scan(struct snapshot *snapshot, struct scan_slice *slice)
+{
 	struct arena arena; /* of one key */
-	bool found = true;
 	enum err e = ERR_OK;
 
 	arena_init(&arena, KEY_ARENA_BYTES);
-	while (!e && found) {
-		e = space_keys_next(&snapshot->engine->reader, snapshot->pinned, &row, &found);
-		if (!e && found)
-			e = add_key(snapshot, &row, &arena);
-	}
+	while (!e && !snapshot->is_complete && scan_slice_allows_read(slice))
+		e = snapshot->has_keys ? note_deletions(snapshot) : read_key(snapshot, &arena);
 	arena_fini(&arena);
-	if (!e)
-		e = note_deletions(snapshot);
-	note_beginning(snapshot);
 	return e;
 }
 
@@ -166,7 +179,7 @@ enum err snapshot_new(struct engine *engine, enum group group, const struct engi
 		return fault(ERR_NOMEM, "a snapshot");
 	snapshot->engine = engine;
 	snapshot->group = group;
-	snapshot->namespaces = bytes_of_string(peer->namespaces);
+	memcpy(snapshot->namespaces, peer->namespaces, sizeof(snapshot->namespaces));
 	arena_init(&snapshot->arena, SNAPSHOT_BYTES_MAX);
 	e = space_keys_open(&engine->reader, &op, &snapshot->pinned, &snapshot->revision);
 	if (!e)
@@ -176,7 +189,7 @@ enum err snapshot_new(struct engine *engine, enum group group, const struct engi
 	if (!e)
 		e = find_counted(snapshot, other);
 	if (!e)
-		e = read_keys(snapshot);
+		e = scope_copy(engine->stamper->scope, &snapshot->scope);
 	if (e)
 		snapshot_free(snapshot);
 	else
@@ -189,6 +202,7 @@ void snapshot_free(struct snapshot *snapshot)
 	if (!snapshot)
 		return;
 	store_keys_close(snapshot->pinned);
+	scope_free(snapshot->scope);
 	sequence_fini(&snapshot->sequence);
 	vector_fini(&snapshot->vector);
 	claims_fini(&snapshot->claims);

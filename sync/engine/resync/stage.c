@@ -161,6 +161,8 @@ static struct record_name end_of(struct record_name prefix)
 }
 
 struct stage_scanning {
+	struct scan_slice *slice;
+	struct buffer next_key; /* at which the slice has ended */
 	stage_visit_fn *fn;
 	void *context;
 	struct arena scratch;
@@ -175,21 +177,31 @@ static bool visit(void *context, struct bytes name, struct bytes value)
 	(void)name;
 	arena_reset(&scan->scratch);
 	scan->e = decode(value, &scan->scratch, &staged);
-	if (!scan->e)
+	if (!scan->e && scan_slice_allows_read(scan->slice))
 		scan->e = scan->fn(scan->context, &staged, &scan->scratch);
+	else if (!scan->e && !buffer_append(&scan->next_key, staged.entry.key))
+		scan->e = fault(ERR_NOMEM, "a staged key");
 	claims_fini(&staged.claims);
-	return !scan->e;
+	return !scan->e && !scan->next_key.size;
 }
 
-enum err stage_scan(const struct stage *stage, stage_visit_fn *fn, void *context)
+enum err stage_scan(const struct stage *stage, struct stage_cursor *cursor,
+		    struct scan_slice *slice, stage_visit_fn *fn, void *context)
 {
 	struct record_name prefix = stage_record(stage, bytes_of(NULL, 0));
-	struct stage_scanning scan = {.fn = fn, .context = context};
+	struct record_name from = stage_record(stage, buffer_bytes(&cursor->next_key));
+	struct stage_scanning scan = {.slice = slice,
+				      .next_key = BUFFER_INIT(PAGE_BYTES_MAX),
+				      .fn = fn,
+				      .context = context};
 	enum err e;
 
 	arena_init(&scan.scratch, 2 * (size_t)KEY_ARENA_BYTES);
-	e = space_state_scan(&stage->engine->reader, prefix, end_of(prefix), visit, &scan);
+	e = space_state_scan(&stage->engine->reader, from, end_of(prefix), visit, &scan);
 	arena_fini(&scan.scratch);
+	buffer_fini(&cursor->next_key);
+	cursor->next_key = scan.next_key;
+	cursor->is_done = !scan.next_key.size;
 	return e ? e : scan.e;
 }
 

@@ -11,6 +11,7 @@
 #define SYNC_ENGINE_RESYNC_STAGE_H
 
 #include "sync/engine/internal.h"
+#include "sync/engine/scan_slice.h"
 
 #define STAGE_KEPT_MS (30LL * 86400 * 1000) /* for a peer that does not return */
 
@@ -53,7 +54,15 @@ enum err stage_has(const struct stage *stage, struct bytes key, bool *ret_has);
 /* The key and the scratch memory are valid during the call.  An error ends the scan. */
 typedef enum err stage_visit_fn(void *context, const struct staged_key *staged,
 				struct arena *scratch);
-enum err stage_scan(const struct stage *stage, stage_visit_fn *fn, void *context);
+
+struct stage_cursor { /* zeroed memory .. buffer_fini(&next_key) */
+	struct buffer next_key;
+	bool is_done;
+};
+
+/* Continues at the cursor until the slice is over or the stage ends. */
+enum err stage_scan(const struct stage *stage, struct stage_cursor *cursor,
+		    struct scan_slice *slice, stage_visit_fn *fn, void *context);
 
 /* Decodes the state of an entry in a page.  MALFORMED: a merge would refuse the entry. */
 enum err stage_state(const struct entry *entry, struct arena *arena, struct state *ret_state);

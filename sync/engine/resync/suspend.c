@@ -59,7 +59,7 @@ static void continue_with(struct asking *asking, struct engine_peer *peer)
 {
 	asking->peer = peer;
 	asking->moved_ms = asking->resumed_ms = engine_now(peer->engine);
-	asking_go_on(asking);
+	asking_repeat(asking);
 }
 
 void ask_resume(struct engine *engine)
