@@ -24,6 +24,9 @@ static void digest_value(const struct column_id *id, const struct sibling *sibli
 
 struct unseen_loader {
 	struct unseen_index *index;
+	bool (*may_read)(void *context); /* NULL: always */
+	void *context;
+	struct record_name next; /* that may_read() has refused */
 	bool is_out_of_memory;
 };
 
@@ -35,7 +38,12 @@ static bool add_mark(void *context, struct bytes name, struct bytes value)
 	struct journal_entry closed;
 	struct unseen_mark *mark;
 
-	(void)name;
+	if (loading->may_read && name.size <= sizeof(loading->next.data) &&
+	    !loading->may_read(loading->context)) {
+		memcpy(loading->next.data, name.data, name.size);
+		loading->next.size = name.size;
+		return false;
+	}
 	if (!journal_decode(value, &closed) || journal_entry_is_resent(&closed))
 		return true;
 	loading->is_out_of_memory =
@@ -54,17 +62,35 @@ static int compare_marks(const void *a, const void *b)
 	return memcmp(a, b, sizeof(struct unseen_mark));
 }
 
+static enum err load(struct unseen_loader *loading, struct space_reader *reader,
+		     struct record_name from, int64_t last)
+{
+	struct unseen_index *index = loading->index;
+	enum err e = space_state_scan(reader, from, record_journal(last + 1, 0), add_mark, loading);
+
+	if (!e && loading->is_out_of_memory)
+		e = fault(ERR_NOMEM, "an index of %zu journal entries", index->count);
+	if (!e && index->count && !loading->next.size)
+		qsort(index->marks, index->count, sizeof(*index->marks), compare_marks);
+	return e;
+}
+
 enum err unseen_index_load(struct unseen_index *index, struct space_reader *reader, int64_t first,
 			   int64_t last)
 {
-	struct unseen_loader loading = {.index = index};
-	enum err e = space_state_scan(reader, record_journal(first, 0), record_journal(last + 1, 0),
-				      add_mark, &loading);
+	return load(&(struct unseen_loader){.index = index}, reader, record_journal(first, 0),
+		    last);
+}
 
-	if (!e && loading.is_out_of_memory)
-		e = fault(ERR_NOMEM, "an index of %zu journal entries", index->count);
-	if (!e && index->count)
-		qsort(index->marks, index->count, sizeof(*index->marks), compare_marks);
+enum err unseen_index_load_part(struct unseen_index *index, struct space_reader *reader,
+				struct unseen_cursor *cursor, bool (*may_read)(void *context),
+				void *context)
+{
+	struct unseen_loader loading = {.index = index, .may_read = may_read, .context = context};
+	enum err e = load(&loading, reader, cursor->next.size ? cursor->next : record_journal(0, 0),
+			  REV_MAIN_MAX);
+
+	*cursor = (struct unseen_cursor){loading.next, !e && !loading.next.size};
 	return e;
 }
 

@@ -36,6 +36,17 @@ struct unseen_index {
 /* Reads the journal entries of the revisions `first` to `last`, both included. */
 enum err unseen_index_load(struct unseen_index *index, struct space_reader *reader, int64_t first,
 			   int64_t last);
+
+struct unseen_cursor { /* zeroed memory is the start of the journal */
+	struct record_name next;
+	bool is_done;
+};
+
+/* Reads the whole journal in several calls.  Each ends before an entry for which may_read() returns
+ * false.  The index can be used once the cursor is done. */
+enum err unseen_index_load_part(struct unseen_index *index, struct space_reader *reader,
+				struct unseen_cursor *cursor, bool (*may_read)(void *context),
+				void *context);
 void unseen_index_fini(struct unseen_index *index);
 
 /* Sets `unseen` in each entry.  The lists are in the arena. */

@@ -97,7 +97,7 @@ static struct answering *use_answering(struct engine_peer *peer, uint64_t number
 {
 	struct answering *answering = find_answering(peer, number);
 
-	if (!answering || answering->number != number || !answering->snapshot->is_complete) {
+	if (!answering || answering->number != number || !answering_is_scanned(answering)) {
 		engine_refuse(peer, REFUSED_SESSION,
 			      "the requested full resync is not in progress here");
 		return NULL;
@@ -156,17 +156,13 @@ static enum err make_page(struct engine_peer *peer, const struct session_fetch *
 	const struct claims *claims = &answering->snapshot->claims;
 	struct apply_row key;
 	size_t bytes = 0, bytes_read = 0;
-	int64_t until_ms;
+	int64_t until_ms = engine_now(engine) + PAGE_READ_MS;
 	enum err e = ERR_OK;
 
 	page->session = answering->session;
 	page->entries = arena_calloc(arena, fetch->key_count + 1, sizeof(*page->entries));
 	if (!page->entries)
 		return fault(ERR_NOMEM, "a page of %zu keys", fetch->key_count);
-	if (!answering->has_unseen)
-		e = unseen_index_load(&answering->unseen, &engine->reader, 0, REV_MAIN_MAX);
-	answering->has_unseen = true;
-	until_ms = engine_now(engine) + PAGE_READ_MS;
 	/* What does not fit is asked for again. */
 	while (!e && page->entry_count < count && bytes < engine->config.window_bytes &&
 	       bytes < peer->transfers.pace.size && bytes_read < PAGE_BYTES_MAX) {

@@ -27,13 +27,18 @@ struct answering {
 	bool is_reported;	    /* The peer has been sent the result of the scan. */
 	int64_t report_due_ms;	    /* for the next report of progress */
 	bool is_used;		    /* The peer has compared or fetched. */
-	struct unseen_index unseen; /* the whole journal, read for the first page */
-	bool has_unseen;
+	struct unseen_index unseen; /* the whole journal, which the scan reads after the snapshot */
+	struct unseen_cursor unseen_cursor;
 	bool has_sent_keys; /* in the last page; the peer stores it before it asks for more */
 	struct timed_batch compared;
 	struct suspension suspension;
 	bool is_stuck; /* a key is too large for the peer */
 };
+
+static inline bool answering_is_scanned(const struct answering *answering)
+{
+	return answering->unseen_cursor.is_done;
+}
 
 void answer_open(struct engine_peer *peer, const struct session_open *open);
 /* Pins a revision for the peer's request as soon as that is safe, and sends the reports that are

@@ -15,7 +15,7 @@ static bool can_take_over(const struct answering *answering, const struct engine
 			  enum group group)
 {
 	return answering && !answering->is_used &&
-	       (answering->slices > 1 || !answering->snapshot->is_complete) &&
+	       (answering->slices > 1 || !answering_is_scanned(answering)) &&
 	       answering->snapshot->group == group && answering->origin.nonce == peer->nonce &&
 	       !actor_compare(&answering->origin.peer, &peer->actor) &&
 	       !strcmp(answering->snapshot->namespaces, peer->namespaces);
@@ -78,14 +78,14 @@ static enum err send_opened(struct engine_peer *peer)
 		.answer = answering->number,
 		.incarnation = answering->origin.self.incarnation,
 		.revision = snapshot->revision,
-		.is_scanning = !snapshot->is_complete,
+		.is_scanning = !answering_is_scanned(answering),
 	};
-	if (snapshot->is_complete) {
+	if (answering_is_scanned(answering)) {
 		opened->chain = snapshot->chain;
 		opened->key_count = snapshot->sequence.count;
 		sequence_root(&snapshot->sequence, opened->root);
 	}
-	answering->is_reported = snapshot->is_complete;
+	answering->is_reported = answering_is_scanned(answering);
 	answering->report_due_ms = engine_now(peer->engine) + SCAN_REPORT_MS;
 	e = answering->is_mute ? ERR_OK : vector_copy(&snapshot->vector, &opened->vector);
 	return e ? e : engine_send(peer, &message);
@@ -113,7 +113,7 @@ static enum err report(struct engine_peer *peer)
 {
 	const struct answering *answering = peer->answering;
 	bool is_due =
-		answering->snapshot->is_complete ||
+		answering_is_scanned(answering) ||
 		(peer->open.takes_progress && engine_now(peer->engine) >= answering->report_due_ms);
 
 	return is_due && peer->is_ready && horizon_open(peer) ? send_opened(peer) : ERR_OK;
@@ -121,14 +121,25 @@ static enum err report(struct engine_peer *peer)
 
 /* --- the scan --------------------------------------------------------------------------------- */
 
+static bool allows_read(void *slice)
+{
+	return scan_slice_allows_read(slice);
+}
+
 static enum err scan(struct answering *answering)
 {
-	struct scan_slice slice = scan_slice_begin(answering->snapshot->engine);
+	struct engine *engine = answering->snapshot->engine;
+	struct scan_slice slice = scan_slice_begin(engine);
+	enum err e;
 
-	if (answering->snapshot->is_complete)
+	if (answering_is_scanned(answering))
 		return ERR_OK;
 	answering->slices++;
-	return snapshot_scan(answering->snapshot, &slice);
+	e = snapshot_scan(answering->snapshot, &slice);
+	if (e || !answering->snapshot->is_complete)
+		return e;
+	return unseen_index_load_part(&answering->unseen, &engine->reader,
+				      &answering->unseen_cursor, allows_read, &slice);
 }
 
 static enum err begin_scan(struct engine_peer *peer)

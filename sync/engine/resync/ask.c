@@ -233,6 +233,7 @@ static enum err begin_comparing(struct asking *asking)
 	if (e)
 		return e;
 	asking->has_begun = true;
+	asking->moved_ms = engine_now(asking->engine);
 	/* Different roots prove nothing yet, because one side may keep those keys to itself. */
 	if (asking->has_equal_vectors && !memcmp(asking->root, asking->their_root, sizeof(root))) {
 		asking->is_doubted = true;

@@ -12,7 +12,7 @@ static int compare_keys(const void *a, const void *b)
 }
 
 /* What is still to be asked for, in order and each once: late keys come in any order. */
-static void sort_left(struct asking *asking)
+void asking_sort_left(struct asking *asking)
 {
 	size_t kept = asking->asked;
 
@@ -51,7 +51,7 @@ enum err asking_put_outdated_first(struct asking *asking)
 	enum err e = ERR_OK;
 
 	assert(!asking->asked);
-	sort_left(asking);
+	asking_sort_left(asking);
 	arena_init(&scratch, 2 * KEY_ARENA_BYTES);
 	for (size_t i = 0; !e && i < asking->count; i++)
 		e = forget_if_staged(asking, i, &scratch);
@@ -83,7 +83,7 @@ void asking_fetch(struct asking *asking)
 	size_t first = asking->asked, count;
 
 	if (first >= asking->outdated)
-		sort_left(asking);
+		asking_sort_left(asking);
 	count = (first < asking->outdated ? asking->outdated : asking->count) - first;
 	if (count > asking->fetch_pace.size)
 		count = asking->fetch_pace.size;

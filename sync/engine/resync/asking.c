@@ -125,6 +125,12 @@ void ask_late(struct engine *engine, enum group group, struct bytes key)
 	e = stage_has(&asking->stage, key, &is_staged);
 	if (!e && is_staged)
 		return;
+	/* During a long scan, most writes repeat a few keys. */
+	if (asking->late == SESSION_LATE_KEYS_MAX && !asking->has_begun) {
+		asking_sort_left(asking);
+		if (asking->count <= SESSION_LATE_KEYS_MAX / 2)
+			asking->late = asking->count;
+	}
 	if (++asking->late > SESSION_LATE_KEYS_MAX) {
 		/* Too many keys changed meanwhile; the comparison is repeated later. */
 		ask_end(engine);

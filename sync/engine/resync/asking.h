@@ -105,6 +105,7 @@ void asking_say_compare(struct asking *asking);
 
 /* ask_fetch.c: requests the next keys. */
 void asking_fetch(struct asking *asking);
+void asking_sort_left(struct asking *asking); /* the keys to request; removes duplicates */
 /* Moves the keys that are staged already to the front, and no longer counts their bytes. */
 enum err asking_put_outdated_first(struct asking *asking);
 void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t from_byte);

@@ -241,6 +241,33 @@ static void test_a_new_incarnation_does_not_report_the_old_scan(void **state)
 	rig_expect_equal(&rig);
 }
 
+static void test_the_journal_is_read_in_slices_before_the_first_page(void **state)
+{
+	const struct answering *answering;
+
+	(void)state;
+	fill(site);
+	rig_connect(&rig, HUB, SITE);
+	rig_settle(&rig);
+	disconnect();
+	for (int i = 0; i < KEYS; i++) {
+		rig_put(hub, key_of(i), "hub");
+		rig_put(site, key_of(i), "site");
+	}
+	rig_connect(&rig, HUB, SITE);
+	rig_settle(&rig);
+	for (int i = 0; i < KEYS; i++)
+		rig_put(site, key_of(i), "ends the conflict");
+	rig_settle(&rig);
+	slow_down(site);
+	engine_check(hub->engine, rig.links[HUB].peer);
+	pass_seconds(SCAN_S);
+	answering = rig.links[SITE].peer->answering;
+	assert_true(answering->snapshot->is_complete && !answering->is_reported);
+	finish_scan_of_site();
+	assert_int_equal(answering->unseen.count, KEYS);
+}
+
 /* --- the asking side is slow ------------------------------------------------------------------ */
 
 static void connect_slow_hub(void)
@@ -343,6 +370,16 @@ static void test_a_stage_is_reused_in_slices(void **state)
 	assert_int_equal(fetched[HUB], 1);
 }
 
+static void test_repeated_writes_of_one_key_do_not_end_a_scan(void **state)
+{
+	(void)state;
+	connect_slow_hub();
+	pass_seconds(10);
+	for (int i = 0; i < SESSION_LATE_KEYS_MAX + 10; i++)
+		ask_late(hub->engine, GROUP_CORE, BYTES_LITERAL(FOLDER "heartbeat"));
+	assert_non_null(hub->engine->asking);
+}
+
 /* --- other work continues --------------------------------------------------------------------- */
 
 static void test_changes_replicate_during_a_periodic_comparison(void **state)
@@ -427,12 +464,14 @@ int main(void)
 		SLOW(test_a_scan_continues_across_short_connections),
 		SLOW(test_a_peer_that_has_fetched_gets_a_new_scan),
 		SLOW(test_a_new_incarnation_does_not_report_the_old_scan),
+		SLOW(test_the_journal_is_read_in_slices_before_the_first_page),
 		SLOW(test_a_slow_scan_of_the_asking_side_is_no_timeout_and_no_stall),
 		SLOW(test_the_peer_keeps_its_revision_for_a_scan_that_outlasts_a_suspension),
 		SLOW(test_a_slow_commit_of_a_page_is_no_timeout),
 		SLOW(test_an_answer_that_waits_for_the_thread_is_no_timeout),
 		SLOW(test_a_reveal_that_is_still_reading_outlasts_its_connection),
 		SLOW(test_a_stage_is_reused_in_slices),
+		SLOW(test_repeated_writes_of_one_key_do_not_end_a_scan),
 		SLOW(test_changes_replicate_during_a_periodic_comparison),
 		SLOW(test_a_change_of_the_rules_scans_in_slices_while_changes_are_sent),
 		SLOW(test_a_scan_that_stops_is_a_stall_and_is_requested_again),

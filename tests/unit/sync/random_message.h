@@ -270,6 +270,7 @@ static inline void random_opened(struct session_opened *opened)
 	*opened = (struct session_opened){
 		.session = random_number(63),
 		.answer = random_next(),
+		.is_scanning = random_below(2),
 		.incarnation = (uint32_t)random_number(32),
 		.revision = (int64_t)random_number(40),
 		.chain = random_point(random_number(40)),
@@ -374,7 +375,7 @@ static inline void random_message(struct arena *arena, enum message_kind kind,
 	case MESSAGE_SESSION_OPEN:
 		message->as.session_open =
 			(struct session_open){random_number(63), (enum group)random_below(GROUPS),
-					      random_next(), random_range(arena)};
+					      random_next(), random_range(arena), random_below(2)};
 		break;
 	case MESSAGE_SESSION_OPENED:
 		random_opened(&message->as.session_opened);
@@ -557,9 +558,10 @@ static inline bool same_window(const struct window *a, const struct window *b)
 static inline bool same_opened(const struct session_opened *a, const struct session_opened *b)
 {
 	return a->session == b->session && a->answer == b->answer &&
-	       a->incarnation == b->incarnation && a->revision == b->revision &&
-	       vector_equal(&a->vector, &b->vector) && same_point(&a->chain, &b->chain) &&
-	       a->key_count == b->key_count && !memcmp(a->root, b->root, STATE_HASH_BYTES);
+	       a->is_scanning == b->is_scanning && a->incarnation == b->incarnation &&
+	       a->revision == b->revision && vector_equal(&a->vector, &b->vector) &&
+	       same_point(&a->chain, &b->chain) && a->key_count == b->key_count &&
+	       !memcmp(a->root, b->root, STATE_HASH_BYTES);
 }
 
 static inline bool same_refuse(const struct refuse *a, const struct refuse *b)
@@ -642,6 +644,7 @@ static inline bool same_message(const struct message *a, const struct message *b
 		return a->as.session_open.session == b->as.session_open.session &&
 		       a->as.session_open.group == b->as.session_open.group &&
 		       a->as.session_open.nonce == b->as.session_open.nonce &&
+		       a->as.session_open.takes_progress == b->as.session_open.takes_progress &&
 		       same_ranges(&a->as.session_open.range, &b->as.session_open.range, 1);
 	case MESSAGE_SESSION_OPENED:
 		return same_opened(&a->as.session_opened, &b->as.session_opened);
