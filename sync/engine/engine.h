@@ -156,7 +156,7 @@ void engine_disconnected(struct engine *engine, struct engine_peer *peer);
 void engine_receive(struct engine *engine, struct engine_peer *peer, struct bytes message);
 void engine_head_moved(struct engine *engine); /* the store published */
 void engine_done(struct engine *engine, struct op *op);
-void engine_tick(struct engine *engine); /* once a second */
+void engine_tick(struct engine *engine);     /* once a second */
 void engine_continue(struct engine *engine); /* reads the next slice of each unfinished scan */
 
 /* Of two servers that have one identity in turns, which has it: the higher one takes the place of

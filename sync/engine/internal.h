@@ -82,7 +82,7 @@ struct engine {
 	struct list jobs, later; /* of now, and for the next tick */
 	struct job *running;
 	bool is_job_scanning; /* The next job has set needs_slice, and no other job runs. */
-	int64_t cut_max; /* while a job runs: the head before it */
+	int64_t cut_max;      /* while a job runs: the head before it */
 	enum engine_phase phase;
 	enum show show;
 	int64_t definitions_end; /* above the newest that reads.h looked at; 0: none yet */
@@ -180,7 +180,7 @@ struct engine_peer {
 	uint64_t
 		job_slices; /* They count as progress, because both directions can wait for them. */
 	unsigned resync_timeouts; /* Each doubles the wait for the first answer (ask.c). */
-	int64_t opening_ms; /* horizon.c has it under way */
+	int64_t opening_ms;	  /* horizon.c has it under way */
 	/* proofs.h: the value in the peer's hello, and this store's head at the handshake. */
 	int64_t proofs_from, backlog_end;
 	struct { /* site_rules.h */

@@ -40,8 +40,8 @@ struct job {
 	struct engine *engine;
 	struct engine_peer *peer; /* NULL: none, or gone since */
 	uint64_t notes_before;	  /* the stamper's notes_changed when it went to the writer */
-	bool needs_slice; /* Set by `prepare` after an unfinished scan.  It then runs again. */
-	bool was_too_large;	  /* etcd refused its first run (oversize.h) */
+	bool needs_slice;   /* Set by `prepare` after an unfinished scan.  It then runs again. */
+	bool was_too_large; /* etcd refused its first run (oversize.h) */
 	struct job_steps steps;
 };
 

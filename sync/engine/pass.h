@@ -30,10 +30,10 @@ struct pass_steps {			    /* all except `key` may be NULL */
 struct pass {
 	const struct pass_steps *steps;
 	struct engine *engine;
-	struct page *page; /* the page that is being filled */
+	struct page *page;	 /* the page that is being filled */
 	struct range_scan *scan; /* of pass_add_range(), while it is unfinished */
-	unsigned owners;   /* references from its pages and from the caller */
-	enum err failed;   /* the first error of any page */
+	unsigned owners;	 /* references from its pages and from the caller */
+	enum err failed;	 /* the first error of any page */
 	/* A scope that `end` has retired (stamper_end_before()); freed with the pass. */
 	struct scope *spent;
 };

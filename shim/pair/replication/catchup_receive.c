@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* catchup_receive.c - compares the parts of a catch-up with this member's records.
  *
- * The loop also sends the heartbeats.  If a slow disk kept it busy for two seconds, the leader would
- * end the session, and the catch-up would start again.  The parts therefore wait in a queue, and
- * are compared in short slices. */
+ * The loop also sends the heartbeats.  If a slow disk kept it busy for two seconds, the leader
+ * would end the session, and the catch-up would start again.  The parts therefore wait in a queue,
+ * and are compared in short slices. */
 #include "shim/pair/replication/replication_internal.h"
 
 #define SLICE_NS (20 * NS_PER_MS)

@@ -13,8 +13,8 @@
 
 struct record_filter {
 	struct filtered_part *first, *last; /* the parts that have not been compared completely */
-	struct buffer next; /* the first name that has not been compared */
-	int64_t bytes;	    /* the size of the records that differ */
+	struct buffer next;		    /* the first name that has not been compared */
+	int64_t bytes;			    /* the size of the records that differ */
 };
 
 /* Queues a part, and takes over the message. */

@@ -54,7 +54,7 @@ void answer_open(struct engine_peer *peer, const struct session_open *open)
 	peer->answering = kept;
 	if (!kept)
 		return;
-	/* The peer closes the old number if a report for its previous request is still on the way. */
+	/* The peer closes the old number if a report for its last request is on the way. */
 	if (kept->session != open->session)
 		kept->number = engine_random(peer->engine) | 1;
 	kept->session = open->session;

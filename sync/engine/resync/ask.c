@@ -327,7 +327,7 @@ void ask_opened(struct engine_peer *peer, const struct session_opened *opened)
 			asking_close(peer, opened->answer);
 		return;
 	}
-	/* The peer has pinned again, and later than this side.  The next resync takes over its scan. */
+	/* The peer has pinned again, after this side.  The next resync takes over its scan. */
 	if (asking->mine && asking->answer != opened->answer) {
 		ask_end(engine);
 		return;

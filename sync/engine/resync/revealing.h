@@ -16,15 +16,15 @@ struct revealing {
 	struct chain_point chain; /* of the peer's pinned revision */
 	struct reveal_order order;
 	bool has_order;
-	bool is_order_slow; /* It has taken several slices, so the reveal outlasts its connection. */
+	bool is_order_slow; /* It took several slices, so the reveal outlasts its connection. */
 	struct suspension source; /* the two servers when the reveal began */
-	size_t begin, end;	/* the keys of the current commit, as indexes into the order */
-	int64_t first_revision; /* of the first commit that merged a key */
-	bool is_late;		/* More keys have to be fetched first. */
-	bool is_committed;	/* The record is durable, so the reveal must finish. */
-	bool is_resumed;	/* An earlier engine began the reveal. */
-	struct claims kept;	/* the claims that the new vector does not cover */
-	bool folds;		/* The new vector becomes the base of the clock. */
+	size_t begin, end;	  /* the keys of the current commit, as indexes into the order */
+	int64_t first_revision;	  /* of the first commit that merged a key */
+	bool is_late;		  /* More keys have to be fetched first. */
+	bool is_committed;	  /* The record is durable, so the reveal must finish. */
+	bool is_resumed;	  /* An earlier engine began the reveal. */
+	struct claims kept;	  /* the claims that the new vector does not cover */
+	bool folds;		  /* The new vector becomes the base of the clock. */
 };
 
 static inline bool revealing_is_last(const struct revealing *reveal)

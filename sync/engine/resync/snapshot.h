@@ -16,13 +16,13 @@ struct snapshot {
 	enum group group;
 	struct store_keys *pinned;
 	int64_t revision;
-	struct vector vector;	  /* at it */
+	struct vector vector; /* at it */
 	struct scope *scope;
 	char namespaces[COVER_BYTES_MAX + 1]; /* that the peer replicates */
-	struct claims claims;	  /* that rows of the moment may name */
-	struct claims counted;	  /* of them: those that neither side's vector covers */
-	struct chain_point chain; /* its newest row, which may be a deletion */
-	struct arena arena;	  /* of the keys */
+	struct claims claims;		      /* that rows of the moment may name */
+	struct claims counted;		      /* of them: those that neither side's vector covers */
+	struct chain_point chain;	      /* its newest row, which may be a deletion */
+	struct arena arena;		      /* of the keys */
 	struct sequence sequence;
 	bool has_keys;
 	int64_t log_read_to; /* after the keys, the log is searched for deletions */

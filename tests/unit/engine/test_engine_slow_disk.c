@@ -213,7 +213,7 @@ static void test_a_peer_that_has_fetched_gets_a_new_scan(void **state)
 {
 	(void)state;
 	connect_slow_site();
-	pass_seconds(1);
+	pass_seconds(5);
 	finish_scan_of_site();
 	rig.is_slow = true;
 	while (rig_pass(&rig))
@@ -225,6 +225,7 @@ static void test_a_peer_that_has_fetched_gets_a_new_scan(void **state)
 	reconnect();
 	pass_seconds(2);
 	assert_int_equal(opens[HUB], 2);
+	assert_int_equal(rig.links[SITE].peer->answering->snapshot->group, GROUP_CORE);
 	assert_int_equal(rig.links[SITE].peer->answering->snapshot->revision,
 			 store_head(site->store));
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_keys.c - reads all keys from an etcd that is too slow for large pages. */
 #define etcd_range slow_range
-#include "sync/etcd/keys.c"
+#include "sync/etcd/keys.c" /* NOLINT(bugprone-suspicious-include) */
 
 #include <setjmp.h>
 #include <stdarg.h>
