@@ -377,6 +377,7 @@ static struct engine_config config_of(struct sim_site *site)
 		.batch_bytes_first = site->world->plan->slow_links ? 8192 / SLOW_SCALE : 0,
 		.page_keys = site->page_keys,
 		.reveal_keys = site->page_keys,
+		.slice_reads = site->world->plan->seed % 4 == 2 ? 2 + site->number : 0,
 		.page_bytes = site->page_bytes,
 		.hold_revisions = site->hold_revisions,
 		.stampers = site->host->stampers,
