@@ -18,6 +18,18 @@ static inline size_t entry_bytes(const struct entry *entry)
 	return entry->key.size + entry->meta.size + entry->value.size;
 }
 
+/* The same, but a deletion counts nothing. */
+static inline size_t entry_live_bytes(const struct entry *entry)
+{
+	return entry->meta.size ? entry_bytes(entry) : 0;
+}
+
+/* The counterpart of entry_live_bytes() for a stored row. */
+static inline size_t row_bytes(struct bytes key, const struct apply_row *row)
+{
+	return row->live ? key.size + row->meta.size + row->kv.value.size : row->meta.size;
+}
+
 /* Fills meta, live, value, digest and claims; touches stay the caller's. */
 enum err entry_make(const struct engine *engine, const struct claims *claims,
 		    const struct apply_row *row, struct arena *arena, struct entry *ret_entry);

@@ -84,13 +84,15 @@ static int64_t needed_by(const struct peer_record *record)
 }
 
 /* Whoever is away must not cost the site its own room: the alarm of a full database stops every
- * client's write, and a comparison of states costs little. */
+ * client's write, and a comparison of states costs little.  Nor may held rows keep a hub in its
+ * reserve, which a small disk can reach before half of the quota is in use. */
 bool engine_may_hold_log(struct store *store)
 {
+	struct headroom room = store_headroom(store);
 	struct store_stats stats;
 
 	store_stats(store, &stats);
-	return store_has_room(store) &&
+	return !growth_is_limited(&room) &&
 	       (stats.quota_bytes <= 0 || stats.in_use_bytes < stats.quota_bytes / LOG_HOLD_SHARE);
 }
 
@@ -207,6 +209,7 @@ void upkeep_tick(struct engine *engine)
 {
 	hold(engine);
 	readmit_tick(engine);
+	reserve_tick(engine);
 	site_rules_tick(engine);
 	if (engine_has_jobs(engine))
 		return;

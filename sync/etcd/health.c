@@ -11,7 +11,9 @@ static void read_health(const Etcdserverpb__StatusResponse *response, struct etc
 {
 	*health = (struct etcd_health){
 		.has_leader = response->leader != 0,
+		.revision = response->header ? response->header->revision : 0,
 		.database_bytes = response->dbsize,
+		.in_use_bytes = response->dbsizeinuse,
 		.quota_bytes = response->dbsizequota,
 	};
 	snprintf(health->version, sizeof(health->version), "%s", response->version);

@@ -14,8 +14,10 @@ struct etcd_health {
 	int major, minor;
 	bool has_leader;
 	bool is_full; /* etcd refuses writes until an operator frees space and disarms the alarm */
+	int64_t revision;
 	int64_t database_bytes;
-	int64_t quota_bytes; /* 0 before etcd 3.6, which does not report it */
+	int64_t in_use_bytes; /* without free pages */
+	int64_t quota_bytes;  /* 0 before etcd 3.6, which does not report it */
 };
 
 enum status etcd_health(struct etcd_client *client, struct etcd_health *ret_health,

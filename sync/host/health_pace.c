@@ -11,6 +11,7 @@ static uint32_t digest_of(const struct health *health)
 	const int64_t urgent[] = {
 		health->nospace_alarm,
 		health->corrupt_alarm,
+		health->refuses_growth,
 		health->conflicts,
 		health->held,
 		health->slowest_commit_milliseconds > THRESHOLD_COMMIT_MS,

@@ -2,6 +2,7 @@
 #include "sync/host/peer_history.h"
 
 #include "shim/base/log.h"
+#include "sync/engine/peer/reserve.h"
 #include "sync/host/dates.h"
 
 #include <stdio.h>
@@ -142,6 +143,14 @@ static void follow_connection(struct peer_history *history, int64_t now_ms)
 		follow_backlog(history, &progress, now_ms);
 }
 
+static bool is_refused(const struct sync_conn *conn)
+{
+	if (!is_judged(conn))
+		return false;
+	return conn->site->config.is_hub ? reserve_is_refusing(conn->peer)
+					 : conn->refuses_growth && !conn->status.is_even;
+}
+
 static void judge(struct peer_history *history, const struct sync_site *site, int64_t now_ms)
 {
 	const struct flapping_streak *streak = flapping_stall(&history->flapping);
@@ -150,6 +159,14 @@ static void judge(struct peer_history *history, const struct sync_site *site, in
 
 	history->cause = history->stall.cause;
 	history->stalled_ms = history->stall.ms;
+	if (is_refused(history->conn)) {
+		if (!history->refused_ms)
+			history->refused_ms = now_ms;
+		history->cause = STALL_HUB_RESERVE;
+		history->stalled_ms = now_ms - history->refused_ms;
+	} else {
+		history->refused_ms = 0;
+	}
 	if (!history->cause && streak && !site->is_dead &&
 	    (is_judged(history->conn) || now_ms - history->disconnected_ms < RECONNECTING_MS)) {
 		history->cause = streak->cause;

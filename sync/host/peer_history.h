@@ -28,6 +28,7 @@ struct peer_history {
 	unsigned conn_count;
 	int64_t disconnected_ms;
 	struct stall stall; /* of `conn` */
+	int64_t refused_ms; /* since when the hub's reserve refuses the changes on `conn`; or 0 */
 	struct flapping flapping;
 	struct backlog_age outbound;
 	int64_t head;		  /* of the store at the last tick; 0 before the first */

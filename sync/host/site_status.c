@@ -315,7 +315,7 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 static void put_brief_conn(struct out *out, const struct sync_conn *conn)
 {
 	bool is_in_sync = conn->was_even && !conn->status.is_transferring &&
-			  conn->history->lag_ms < BRIEF_LAG_MS &&
+			  !conn->history->cause && conn->history->lag_ms < BRIEF_LAG_MS &&
 			  !sync_site_has_mismatch(conn->site);
 
 	out_format(out, "link", "%s", link_peer(conn->link)->address);

@@ -17,6 +17,7 @@ enum stall_cause {
 	STALL_NONE,
 	STALL_HANDSHAKE,
 	STALL_STORE_FULL,
+	STALL_HUB_RESERVE, /* sync/engine/peer/reserve.h; reported without delay */
 	STALL_STORE_DENIES,
 	STALL_STORE_REFUSES,
 	STALL_STORE_WAITS,

@@ -248,8 +248,16 @@ static bool needs_keepalive(struct fleet *fleet)
 	return true;
 }
 
-static void send_health(struct sync_conn *conn, const struct health *health)
+/* A hub reports at once when it begins or ceases to refuse the growth of a site. */
+static void send_health(struct sync_conn *conn, struct health *health, bool is_due)
 {
+	if (conn->site->config.is_hub) {
+		health->refuses_growth = conn->history->cause == STALL_HUB_RESERVE;
+		is_due |= health->refuses_growth != conn->refuses_growth;
+		conn->refuses_growth = health->refuses_growth;
+	}
+	if (!is_due)
+		return;
 	if (!link_is_metered(conn->link) ||
 	    (conn->status.ready && health_pace_allows(&conn->health_pace, health, daemon_now_ms())))
 		engine_tell_health(conn->peer, health);
@@ -304,11 +312,11 @@ static void tell(struct fleet *fleet, bool is_time)
 	fleet->daemon->options.health(fleet->daemon->options.health_context, &health);
 	is_time |= has_news_of_ranges(fleet, &ranges);
 	health.service_ranges = bytes_of_string(ranges.text);
-	if (!has_news_of_problems(fleet, &health) && !is_time &&
-	    health.nospace_alarm == fleet->told_full)
+	is_time |= has_news_of_problems(fleet, &health) || health.nospace_alarm != fleet->told_full;
+	if (!is_time && !fleet->daemon->hub)
 		return;
 	fleet->told_full = health.nospace_alarm;
-	fleet->health_reports++;
+	fleet->health_reports += is_time;
 	list_for_each (node, &fleet->daemon->sites) {
 		const struct daemon_site *own = container_of(node, struct daemon_site, node);
 		const struct sync_site *site = own->site;
@@ -323,7 +331,7 @@ static void tell(struct fleet *fleet, bool is_time)
 				health.held = site->counters.conflicts.held;
 				health.unsent_seconds = conn->history->lag_ms / 1000;
 			}
-			send_health(conn, &health);
+			send_health(conn, &health, is_time);
 		}
 	}
 }

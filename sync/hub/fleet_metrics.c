@@ -30,9 +30,8 @@ OF_SITE(received_bytes, (int64_t)site->traffic.received)
 
 static const struct figure figures[] = {
 	{"linked", "1 if the site is connected to this hub.", is_linked, 0},
-	{"stalled",
-	 "1 if replication has made no progress for a minute, although the site connects.",
-	 is_stalled, 0},
+	{"stalled", "1 if replication makes no progress, although the site connects.", is_stalled,
+	 0},
 	{"breaker_open",
 	 "Deletions from the site that the mass-deletion breaker holds for approval.", held_deletes,
 	 0},

@@ -71,7 +71,7 @@ static void add_replication(const struct fleet_site *site, struct problems *prob
 		problems_report(
 			problems,
 			problem_of(PROBLEM_SYNC_STALLED, ADVICE(site->stall, site->enrolled.name)),
-			"Replication has made no progress for at least a minute.");
+			"Replication makes no progress.");
 	if (site->held_deletes)
 		problems_report(problems, ADDRESSED(PROBLEM_BREAKER_OPEN, site),
 				"The mass-deletion breaker holds %s for approval.",

@@ -95,6 +95,14 @@ struct record_name record_proofs(const struct site *site)
 	return name;
 }
 
+struct record_name record_growth(const struct site *site)
+{
+	struct record_name name = record_named("growth:");
+
+	add(&name, site->bytes, SITE_BYTES);
+	return name;
+}
+
 struct record_name record_linked(const struct site *site)
 {
 	struct record_name name = record_named("linked/");

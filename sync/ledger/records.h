@@ -10,6 +10,7 @@
  *   healing                     an incarnation that began and is not whole yet
  *   healing-seen                the newest revision of the old incarnation that a peer knew
  *   proofs:SITE                 tags of the rows in its backlogs (proofs.h)
+ *   growth:SITE                 at a hub: what the site has taken of the reserve (growth.h)
  *   local-rules                 at a hub: what the site keeps local (site_rules.h)
  *   doubt                       clients wrote while one was due, from which revision on
  *   rollback                    the restore whose undoing is done, or began (rollback.h)
@@ -63,6 +64,7 @@ bool record_step_revision(struct bytes name, int64_t *ret_revision);
 struct record_name record_named(const char *text); /* of those that there are once */
 struct record_name record_peer(const struct site *site);
 struct record_name record_proofs(const struct site *site);
+struct record_name record_growth(const struct site *site);
 struct record_name record_linked(const struct site *site);
 struct record_name record_barrier(enum group group);
 struct record_name record_cluster(enum group group);

@@ -16,6 +16,7 @@
 #include "sync/access/settings.h"
 #include "sync/access/token_files.h"
 #include "sync/access/usage.h"
+#include "sync/hub/etcd/etcd_usage.h"
 #include "sync/hub/hub.h"
 #include "sync/service/service.h"
 
@@ -24,6 +25,7 @@
 struct sync_service {
 	struct sync_daemon daemon; /* its address is the handle in service.h */
 	struct hub_etcd etcd;
+	struct etcd_usage etcd_usage;
 	struct fleet fleet;
 	struct sync_hub hub;
 	struct access_settings access;

@@ -50,6 +50,7 @@ METRIC_VALUE(lag_seconds, (double)lag_ms(site->site, conn) / 1000)
 METRIC_VALUE(last_even, (double)site->site->counters.even_ms / 1000)
 METRIC_VALUE(too_large, status->too_large[0] != 0)
 METRIC_VALUE(stalled, !site->is_removed && peer_histories_stalled(site->site))
+METRIC_VALUE(stalled_by_reserve, conn && conn->history->cause == STALL_HUB_RESERVE)
 METRIC_VALUE(oversized, site->site->counters.conflicts.oversized)
 METRIC_VALUE(bytes_sent, status->bytes_sent)
 METRIC_VALUE(bytes_received, status->bytes_received)
@@ -86,9 +87,10 @@ static const struct metric metrics[] = {
 	{"lag_seconds", "Age of the backlog of a connected or stalled peer.", lag_seconds},
 	{"last_even_timestamp_seconds", "When this server and its peer were last in sync.",
 	 last_even},
-	{"stalled",
-	 "1 if replication has made no progress for a minute, although the peer connects.",
-	 stalled},
+	{"stalled", "1 if replication makes no progress, although the peer connects.", stalled},
+	{"stalled_by_reserve",
+	 "1 if the hub is almost full and refuses the changes of this site, which is growing.",
+	 stalled_by_reserve},
 	{"too_large", "1 if a key is too large for the peer and blocks all later changes.",
 	 too_large},
 	{"too_large_for_etcd",

@@ -7,6 +7,7 @@
 #include "sync/host/turn.h"
 #include "sync/hub/recovery.h"
 #include "sync/message/delta.h"
+#include "sync/service/hub_room.h"
 #include "sync/service/internal.h"
 #include "sync/service/pod_access.h"
 
@@ -100,6 +101,7 @@ static void extend_host(struct engine_host *host)
 	host->send_addresses = send_addresses;
 	host->receive_addresses = on_addresses;
 	host->access = pod_access_receive;
+	hub_room_extend_host(host);
 }
 
 static void configure_site(struct sync_daemon *daemon, struct daemon_site *site,
@@ -166,6 +168,7 @@ static void on_timer(struct loop_timer *timer)
 		return;
 	}
 	if (daemon->hub) {
+		hub_room_tick(daemon);
 		sites_tick(&service->hub);
 		site_records_tick(service->hub.records);
 		advertise_tick(&service->hub);

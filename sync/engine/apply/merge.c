@@ -6,6 +6,7 @@ enum err merge_begin(struct merge *merge, struct space_apply *apply)
 {
 	merge->apply = apply;
 	merge->sender_revision = 0;
+	merge->tally.change = (struct growth_change){0};
 	merge->first = space_revision(apply);
 	merge->last = merge->first - 1;
 	arena_init(&merge->arena, KEY_ARENA_BYTES);

@@ -60,6 +60,7 @@ struct merge {
 	int64_t first; /* revisions written; first > last: none */
 	int64_t last;
 	struct merge_counts counts;
+	struct reserve_tally tally;
 	struct arena *job_arena; /* of what outlives the job's run */
 	struct merge_note *notes;
 	struct merge_note *last_note;

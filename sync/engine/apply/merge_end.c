@@ -56,7 +56,7 @@ static enum err check_key(struct merge *merge, struct bytes deleted, struct byte
 	return e;
 }
 
-enum err merge_end(struct merge *merge, bool is_complete)
+static enum err end_at_site(struct merge *merge, bool is_complete)
 {
 	struct stamper *stamper = merge->engine->stamper;
 	struct actor self = identity_self(stamper->identity);
@@ -73,4 +73,11 @@ enum err merge_end(struct merge *merge, bool is_complete)
 		return e;
 	e = deleted_namespaces_forget(merge->apply, deleted, vector_last(merge->sender, &self));
 	return e ? e : spec_base_note_merge(stamper, merge->apply, &merge->peer, merge->sender);
+}
+
+enum err merge_end(struct merge *merge, bool is_complete)
+{
+	enum err e = reserve_charge(merge);
+
+	return e ? e : end_at_site(merge, is_complete);
 }

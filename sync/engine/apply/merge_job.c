@@ -53,6 +53,8 @@ static enum err run_merge(struct job *base, struct space_apply *apply)
 
 	if (!e)
 		e = run_entries(job);
+	if (!e && job->is_first)
+		e = reserve_check_window(merge, job->later_bytes);
 	if (!e)
 		e = merge_end(merge, !job->is_part);
 	if (!e)
@@ -163,6 +165,7 @@ enum err merge_job_prepare_entries(struct merge_job *job)
 	}
 	if (e)
 		return e;
+	reserve_prepare(merge->engine, &merge->tally);
 	job->gating.is_oversized = job->job.was_too_large && count == 1;
 	job->gating.from_hub = merge->from_hub;
 	merge->grew = job->step.delta.count || job->gains_claims;
@@ -230,6 +233,7 @@ enum err merge_job_finish(struct merge_job *job, enum err e)
 	peer_record_take(record, &job->record);
 	if (job->gains_claims)
 		claims_move(&job->known, &engine->claims);
+	reserve_note_merged(merge);
 	report_notices(engine, job->job.peer, merge);
 	if (job->job.peer && merge->session && merge->counts.mismatches)
 		job->job.peer->owes_mismatches = true;

@@ -32,6 +32,9 @@ struct merge_job {
 	struct gating gating;
 	bool is_late; /* a window whose predecessor failed and was requested again */
 	bool is_part; /* the job is a part of a window, but not the last part */
+	/* The job begins a window, which the hub's reserve admits or refuses as a whole. */
+	bool is_first;
+	size_t later_bytes; /* of the window's entries in later jobs */
 };
 
 /* Returns NULL if the engine is dead. */

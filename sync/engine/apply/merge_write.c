@@ -332,6 +332,18 @@ static bool needs_own_revision(const struct merge *merge, struct bytes key)
 	       key.size > registry.size && bytes_equal(bytes_of(key.data, registry.size), registry);
 }
 
+/* A value that clients do not see is stored in the meta, so the received value counts. */
+static void tally_row(const struct one *one)
+{
+	struct growth_change *change = &one->merge->tally.change;
+	const struct entry *entry = one->entry;
+
+	if (one->merged.count)
+		change->written_bytes +=
+			(int64_t)(entry->key.size + entry->meta.size + one->value.size);
+	change->replaced_bytes += (int64_t)row_bytes(entry->key, &one->row);
+}
+
 static enum err write_row(struct one *one)
 {
 	struct merge *merge = one->merge;
@@ -340,6 +352,7 @@ static enum err write_row(struct one *one)
 	bool visible = !shown_equal(shown, key_shown(&one->row));
 	enum err e = ERR_OK;
 
+	tally_row(one);
 	if (one->row.is_lost) { /* A held state must not refer to the lost value. */
 		visible = !one->held.why.size;
 		shown.present &= visible;

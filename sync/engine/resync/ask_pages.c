@@ -3,6 +3,8 @@
 #include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/reveal.h"
 
+#include <sys/param.h>
+
 /* --- staging ---------------------------------------------------------------------------------- */
 
 struct stage_job { /* for one page, or for a part of it */
@@ -14,7 +16,7 @@ struct stage_job { /* for one page, or for a part of it */
 	size_t count;
 	struct bytes *values; /* of the records; empty for a key that the peer keeps private */
 	size_t bytes;
-	bool has_values; /* Otherwise it has only deletions, which can free room. */
+	size_t live_bytes; /* without deletions, which can free room */
 	struct peer_record record;
 };
 
@@ -38,12 +40,26 @@ static enum err encode_entry(struct stage_job *job, size_t index, struct arena *
 	if (staged.entry.is_private)
 		return staged.entry.is_deferred ? ERR_MALFORMED : ERR_OK;
 	job->bytes += entry_bytes(&staged.entry);
-	job->has_values |= staged.entry.meta.size > 0;
+	job->live_bytes += entry_live_bytes(&staged.entry);
 	arena_reset(scratch);
 	e = stage_state(&staged.entry, scratch, &state);
 	if (!e)
 		e = asking_overlap(engine->asking, staged.entry.key, scratch, &staged.overlap);
 	return e ? e : stage_encode(&staged, page_of(job), &job->job.arena, &job->values[index]);
+}
+
+/* A page that replaces larger records needs no room.  It must pass, because the deletions that make
+ * the stage fit may come after it. */
+static enum err check_room(const struct stage_job *job, const struct asking *asking)
+{
+	enum err e;
+
+	if (asking->done < asking->outdated && job->live_bytes <= asking->outdated_bytes)
+		return ERR_OK;
+	e = reserve_check_page(asking->engine, job->job.peer, asking->staged_bytes,
+			       job->live_bytes);
+	return e ? e
+		 : stage_check_room(&job->stage, job->job.peer, asking->staged_bytes + job->bytes);
 }
 
 static enum err prepare_page(struct job *base)
@@ -59,7 +75,7 @@ static enum err prepare_page(struct job *base)
 	job->record = *peer_record_of(base->engine, &job->stage.peer);
 	if (asking->chain.revision)
 		peer_record_point(&job->record, asking->chain);
-	job->bytes = 0;
+	job->bytes = job->live_bytes = 0;
 	arena_reset(&base->arena);
 	job->values = arena_calloc(&base->arena, job->count, sizeof(*job->values));
 	if (!job->values)
@@ -68,9 +84,7 @@ static enum err prepare_page(struct job *base)
 	for (size_t i = 0; !e && i < job->count; i++)
 		e = encode_entry(job, i, &scratch);
 	arena_fini(&scratch);
-	if (e || (asking->done < asking->outdated && !job->has_values))
-		return e;
-	return stage_check_room(&job->stage, base->peer, asking->staged_bytes + job->bytes);
+	return e ? e : check_room(job, asking);
 }
 
 static enum err write_page(struct job *base, struct space_apply *apply)
@@ -110,7 +124,9 @@ static void page_done(struct job *base, enum err e)
 	}
 	asking->moved_ms = engine_now(engine);
 	asking->done += job->count;
-	asking->staged_bytes += job->bytes;
+	asking->staged_bytes += job->live_bytes;
+	asking->outdated_bytes -= MIN(job->live_bytes, asking->outdated_bytes);
+	reserve_note_stored(engine, (int64_t)job->bytes);
 	if (job->first + job->count < page_of(job)->entry_count)
 		stage_entries(asking, job->inbound, job->first + job->count, job->count);
 	else

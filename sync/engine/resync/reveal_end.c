@@ -172,6 +172,7 @@ static void resume_windows(const struct revealing *reveal, struct engine_peer *p
 		engine->reconnects.needs_resync[group] = false;
 	pull->is_periodic = false;
 	pull->resync_pause_ms = 0;
+	peer->reserve_waits[group] = (struct reserve_wait){0};
 	pull->wanted = !pull->on && (!cursor || cursor < pull->barrier);
 	peer->compared_ms = engine_now(engine);
 	if (pull->on || pull->wanted)

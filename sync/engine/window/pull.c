@@ -47,7 +47,10 @@ static void window_failed(struct merge_job *job, enum err e)
 	struct engine_peer *peer = job->job.peer;
 	enum group group = window_of(job)->group;
 
-	if (e == ERR_AGAIN && peer) {
+	if (job->merge.tally.refused.peak_bytes && peer) {
+		reserve_refuse_window(peer, group, &job->merge.tally.refused);
+		compare_instead(&peer->pulls[group]);
+	} else if (e == ERR_AGAIN && peer) {
 		engine_notice(engine, NOTICE_BASE_UNKNOWN, peer, bytes_of(NULL, 0), "");
 		pull_retry(peer, group, RETRY_BASE_UNKNOWN);
 	} else if (e == ERR_MALFORMED && peer) {
@@ -213,6 +216,9 @@ static struct merge_job *new_job(struct engine_peer *peer, struct inbound *inbou
 	job->entries = begin ? window->entries + begin : window->entries; /* which may be NULL */
 	job->entry_count = job->merged = end - begin;
 	job->is_part = window->overtakes || end < window->entry_count;
+	job->is_first = !begin && !window->overtakes;
+	for (size_t i = end; job->is_first && i < window->entry_count; i++)
+		job->later_bytes += entry_live_bytes(&window->entries[i]);
 	job->merge.claims = window->claims;
 	job->merge.claim_count = window->claim_count;
 	job->job.steps.prepare = prepare;

@@ -300,6 +300,7 @@ static void publish_status(struct hub_membership *membership, enum status status
 	snprintf(view->problem, sizeof(view->problem), "%s", problem);
 	view->health = membership->health;
 	view->is_not_compacted = membership->compaction.is_overdue;
+	view->compacted = membership->compaction.oldest;
 	view->restore = membership->restore.state;
 	memcpy(view->orphan_key, membership->orphan_keys.key, sizeof(view->orphan_key));
 	if (status == STATUS_OK) {
@@ -324,6 +325,8 @@ static enum status poll_once(struct hub_membership *membership, unsigned number)
 	if (!membership->is_suitable || number % ORPHAN_POLLS == 0)
 		status = etcd_preflight_check(membership->client, membership->hub, true,
 					      &membership->health, membership->problem);
+	else if (!membership->health.is_restricted) /* The reserve needs a recent size. */
+		status = etcd_health(membership->client, &membership->health, membership->problem);
 	membership->is_suitable = status == STATUS_OK;
 	if (status == STATUS_OK)
 		status = share_list(membership);

@@ -52,6 +52,7 @@ struct membership_status {
 	/* etcd has been unavailable for so long that sites should use another hub, or etcd is not
 	 * suitable for this hub. */
 	bool is_unavailable;
+	int64_t compacted;     /* etcd's oldest readable revision, a few seconds ago */
 	bool is_not_compacted; /* see compaction_watch.h */
 	char orphan_key
 		[ORPHAN_KEY_BYTES]; /* a key that belongs to no site (orphan_keys.h); "": none */

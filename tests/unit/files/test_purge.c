@@ -326,6 +326,7 @@ static void test_no_twin_has_the_name_of_a_shared_record(void **state)
 		assert_true(is_only_in_twins || !may_belong_to_a_twin(from));
 	}
 	assert_false(may_belong_to_a_twin(record_proofs(&(struct site){0})));
+	assert_false(may_belong_to_a_twin(record_growth(&(struct site){0})));
 }
 
 static void test_a_twin_in_etcd_is_deleted_only_while_the_site_is_removed(void **state)

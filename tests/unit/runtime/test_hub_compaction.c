@@ -65,6 +65,18 @@ static void test_a_busy_hub_stays_far_below_its_quota(void **state)
 	}
 }
 
+static void test_a_hub_on_a_small_disk_stays_far_below_its_capacity(void **state)
+{
+	struct fake_hub hub = hub_using(0);
+
+	(void)state;
+	hub.store.capacity_bytes = QUOTA_BYTES / 10;
+	for (int minute = 0; minute < 600; minute++) {
+		run_minutes(&hub, 1, hub.store.capacity_bytes / 50);
+		assert_true(hub.store.in_use_bytes < hub.store.capacity_bytes / 2);
+	}
+}
+
 static void test_a_hub_leaves_compaction_to_a_client_that_does_it(void **state)
 {
 	struct fake_hub hub = hub_using(1000);
@@ -94,6 +106,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_quiet_hub_keeps_one_to_two_hours),
 		cmocka_unit_test(test_a_busy_hub_stays_far_below_its_quota),
+		cmocka_unit_test(test_a_hub_on_a_small_disk_stays_far_below_its_capacity),
 		cmocka_unit_test(test_a_hub_leaves_compaction_to_a_client_that_does_it),
 		cmocka_unit_test(test_a_hub_that_starts_half_full_compacts_soon),
 	};

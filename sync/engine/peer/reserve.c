@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/engine/peer/reserve.h"
+
+#include "sync/engine/apply/merge.h"
+#include "sync/engine/resync/asking.h"
+
+#include <sys/param.h>
+
+/* Each attempt costs a scan of all keys at both sides, and the download of a page. */
+#define PAUSE_MS_MIN 15000
+#define PAUSE_MS_MAX 300000
+#define ACK_EVERY_MS 4000 /* well within the time after which a sender repeats its windows */
+#define SHRUNK_SHARE 16	  /* of its keys that a peer must have deleted to end a pause */
+#define RECORD_BYTES_MAX 64
+
+static bool read_room(const struct engine *engine, struct headroom *ret_room)
+{
+	const struct engine_host *host = &engine->config.host;
+
+	return host->headroom && host->headroom(host->context, ret_room);
+}
+
+/* etcd holds each value twice: for clients, and in the sync state of its key. */
+static struct growth_change in_store(const struct engine *engine, struct growth_change change)
+{
+	int copies = engine->config.one_change ? 2 : 1;
+
+	return (struct growth_change){copies * change.written_bytes,
+				      copies * change.replaced_bytes};
+}
+
+static enum err check(struct engine_peer *peer, const struct growth_request *request)
+{
+	struct growth growth;
+	struct headroom room;
+	struct bytes record;
+	struct arena arena;
+	enum err e;
+
+	if (!read_room(peer->engine, &room))
+		return ERR_OK;
+	arena_init(&arena, KEY_ARENA_BYTES);
+	e = record_get(&peer->engine->reader, record_growth(&peer->actor.site), &arena, &record);
+	if (!e) {
+		growth = growth_decode(record);
+		e = growth_admits(&growth, &room, request) ? ERR_OK : ERR_NO_SPACE;
+	}
+	arena_fini(&arena);
+	return e;
+}
+
+static void begin_pause(struct engine_peer *peer, enum group group,
+			const struct growth_request *request)
+{
+	struct reserve_wait *wait = &peer->reserve_waits[group];
+
+	wait->request = *request;
+	wait->refused_ms = engine_now(peer->engine);
+	wait->pause_ms = MIN(MAX(2 * wait->pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX);
+	wait->until_ms = wait->refused_ms + wait->pause_ms;
+	wait->keys_max = 0;
+}
+
+/* --- merges ----------------------------------------------------------------------------------- */
+
+void reserve_prepare(const struct engine *engine, struct reserve_tally *ret_tally)
+{
+	*ret_tally = (struct reserve_tally){0};
+	ret_tally->has_room = read_room(engine, &ret_tally->room);
+}
+
+static enum err read_growth(struct merge *merge, struct growth *ret_growth)
+{
+	struct bytes record;
+	bool found;
+	enum err e =
+		space_get_state(merge->apply, record_growth(&merge->peer.site), &found, &record);
+
+	if (!e)
+		*ret_growth = found ? growth_decode(record) : (struct growth){0};
+	return e;
+}
+
+enum err reserve_check_window(struct merge *merge, size_t later_bytes)
+{
+	struct reserve_tally *tally = &merge->tally;
+	struct growth_request request = {.change = tally->change};
+	struct growth growth;
+	enum err e;
+
+	request.change.written_bytes += (int64_t)later_bytes;
+	request.change = in_store(merge->engine, request.change);
+	request.peak_bytes = request.change.written_bytes;
+	if (!tally->has_room || !request.peak_bytes)
+		return ERR_OK;
+	e = read_growth(merge, &growth);
+	if (e || growth_admits(&growth, &tally->room, &request))
+		return e;
+	tally->refused = request;
+	return ERR_BUSY;
+}
+
+enum err reserve_charge(struct merge *merge)
+{
+	const struct reserve_tally *tally = &merge->tally;
+	struct record_name name = record_growth(&merge->peer.site);
+	struct buffer record = BUFFER_INIT(RECORD_BYTES_MAX);
+	struct growth growth;
+	int64_t before_bytes;
+	enum err e;
+
+	if (!tally->has_room || !merge->written_count)
+		return ERR_OK;
+	e = read_growth(merge, &growth);
+	if (e)
+		return e;
+	before_bytes = growth_bytes(&growth);
+	growth_add(&growth, &tally->room, in_store(merge->engine, tally->change));
+	if (growth_bytes(&growth))
+		return record_put(merge->apply, name, &record, growth_encode(&growth, &record));
+	return before_bytes ? space_delete_state(merge->apply, name) : ERR_OK;
+}
+
+void reserve_note_stored(const struct engine *engine, int64_t bytes)
+{
+	const struct engine_host *host = &engine->config.host;
+
+	if (host->stored)
+		host->stored(host->context, bytes);
+}
+
+void reserve_note_merged(const struct merge *merge)
+{
+	reserve_note_stored(merge->engine,
+			    in_store(merge->engine, merge->tally.change).written_bytes);
+}
+
+void reserve_refuse_window(struct engine_peer *peer, enum group group,
+			   const struct growth_request *request)
+{
+	begin_pause(peer, group, request);
+	peer->reserve_waits[group].has_cut_window = true;
+}
+
+/* --- full resyncs ----------------------------------------------------------------------------- */
+
+/* The merge frees the staged records as it goes, and needs a quarter more for journal entries and
+ * partly filled pages.  etcd keeps deleted records until it is compacted, beside both copies. */
+static struct growth_request resync_request(const struct engine *engine, int64_t staged_bytes,
+					    int64_t added_bytes)
+{
+	int64_t bytes = staged_bytes + added_bytes;
+
+	return (struct growth_request){
+		.peak_bytes = engine->config.one_change ? 3 * bytes : bytes + bytes / 4,
+		.staged_bytes = staged_bytes,
+	};
+}
+
+bool reserve_stage_fits(const struct engine *engine, size_t staged_bytes, size_t added_bytes)
+{
+	struct growth_request request =
+		resync_request(engine, (int64_t)staged_bytes, (int64_t)added_bytes);
+	struct headroom room;
+
+	return !read_room(engine, &room) || growth_admits(&(struct growth){0}, &room, &request);
+}
+
+enum err reserve_check_page(const struct engine *engine, struct engine_peer *peer,
+			    size_t staged_bytes, size_t added_bytes)
+{
+	struct growth_request request =
+		resync_request(engine, (int64_t)staged_bytes, (int64_t)added_bytes);
+
+	if (!added_bytes || reserve_stage_fits(engine, staged_bytes, added_bytes))
+		return ERR_OK;
+	if (peer)
+		begin_pause(peer, engine->asking->group, &request);
+	return ERR_NO_SPACE;
+}
+
+enum err reserve_check_reveal(struct engine_peer *peer, struct growth_change change)
+{
+	struct growth_request request = resync_request(peer->engine, change.written_bytes, 0);
+	enum err e;
+
+	request.change = in_store(peer->engine, change);
+	e = change.written_bytes ? check(peer, &request) : ERR_OK;
+	if (e == ERR_NO_SPACE)
+		begin_pause(peer, peer->engine->asking->group, &request);
+	return e;
+}
+
+/* --- the wait --------------------------------------------------------------------------------- */
+
+static bool is_refused(const struct engine_peer *peer, enum group group)
+{
+	return peer->reserve_waits[group].pause_ms && peer->pulls[group].wanted;
+}
+
+bool reserve_is_refusing(const struct engine_peer *peer)
+{
+	for (int group = 0; group < GROUPS; group++)
+		if (is_refused(peer, group))
+			return true;
+	return false;
+}
+
+bool reserve_is_pausing(const struct engine_peer *peer, enum group group)
+{
+	return engine_now(peer->engine) < peer->reserve_waits[group].until_ms;
+}
+
+void reserve_receive_health(struct engine_peer *peer, const struct health *health)
+{
+	for (int group = 0; group < GROUPS; group++) {
+		struct reserve_wait *wait = &peer->reserve_waits[group];
+
+		if (health->keys < wait->keys_max - wait->keys_max / SHRUNK_SHARE)
+			wait->until_ms = MIN(wait->until_ms, wait->refused_ms + PAUSE_MS_MIN);
+		wait->keys_max = MAX(wait->keys_max, health->keys);
+	}
+}
+
+/* A sender repeats its windows unless it receives acknowledgments, even ones that bring no
+ * progress.  The stored cursor is valid only for the incarnation that sent the refused window. */
+static void keep_sender_waiting(struct engine_peer *peer, enum group group)
+{
+	const struct peer_record *record = peer_record_of(peer->engine, &peer->actor.site);
+
+	if (peer->is_ready && record && record->incarnation == peer->actor.incarnation &&
+	    peer_record_cursor(record, group) &&
+	    engine_now(peer->engine) - peer->pulls[group].acked_ms >= ACK_EVERY_MS)
+		pull_ack(peer, group);
+}
+
+static void tick_wait(struct engine_peer *peer, enum group group)
+{
+	struct reserve_wait *wait = &peer->reserve_waits[group];
+	enum err e;
+
+	if (!is_refused(peer, group))
+		return;
+	if (wait->has_cut_window)
+		keep_sender_waiting(peer, group);
+	if (!reserve_is_pausing(peer, group))
+		return;
+	e = check(peer, &wait->request);
+	if (!e)
+		wait->until_ms = 0;
+	else if (err_is_fault(e))
+		engine_die(peer->engine, e);
+}
+
+void reserve_tick(struct engine *engine)
+{
+	list_for_each (node, &engine->peers)
+		for (int group = 0; group < GROUPS; group++)
+			tick_wait(container_of(node, struct engine_peer, node), group);
+}

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* reserve.h - keeps a growing site from filling its hub (sync/ledger/growth.h has the policy).
+ *
+ * If the hub refuses a window, it stops reading the site's log, in which the growth would always
+ * come before the deletions that undo it.  It tries full resyncs instead, which bring only the net
+ * difference, with growing pauses between them.  Windows from the hub to the site continue.
+ *
+ * A site's growth is stored in the commit that causes it, so it survives restarts and failovers.
+ * Without engine_host.headroom, all changes are admitted.
+ *
+ * Threads: the engine's thread, except where noted.
+ * Errors: NO_SPACE for changes that are not admitted, and those of the store. */
+#ifndef SYNC_ENGINE_PEER_RESERVE_H
+#define SYNC_ENGINE_PEER_RESERVE_H
+
+#include "sync/engine/engine.h"
+#include "sync/ledger/growth.h"
+
+struct merge;
+
+struct reserve_wait { /* of one peer and group; zeroed memory: nothing was refused */
+	struct growth_request request;
+	int64_t refused_ms;
+	int64_t pause_ms;
+	int64_t until_ms;
+	int64_t keys_max;    /* the most keys that the peer has reported since the refusal */
+	bool has_cut_window; /* The peer waits for the acknowledgment of a refused window. */
+};
+
+struct reserve_tally {	      /* of one merge */
+	struct headroom room; /* before it */
+	bool has_room;	      /* `room` is known */
+	struct growth_change change;
+	struct growth_request refused; /* zero unless the merge was refused */
+};
+
+/* --- merges ----------------------------------------------------------------------------------- */
+
+void reserve_prepare(const struct engine *engine, struct reserve_tally *ret_tally);
+/* On the writer, after the entries of a window.  Returns BUSY if they are not admitted.
+ * later_bytes: of the window's entries that follow in other commits. */
+enum err reserve_check_window(struct merge *merge, size_t later_bytes);
+/* On the writer: adds the merge to the growth of its sender. */
+enum err reserve_charge(struct merge *merge);
+/* These two tell the host what has become durable. */
+void reserve_note_merged(const struct merge *merge);
+void reserve_note_stored(const struct engine *engine, int64_t bytes);
+void reserve_refuse_window(struct engine_peer *peer, enum group group,
+			   const struct growth_request *request);
+
+/* --- full resyncs ----------------------------------------------------------------------------- */
+
+/* Whether a stage may grow by added_bytes.  This function reports nothing and starts no pause. */
+bool reserve_stage_fits(const struct engine *engine, size_t staged_bytes, size_t added_bytes);
+/* `peer` is NULL while there is no connection. */
+enum err reserve_check_page(const struct engine *engine, struct engine_peer *peer,
+			    size_t staged_bytes, size_t added_bytes);
+enum err reserve_check_reveal(struct engine_peer *peer, struct growth_change change);
+
+/* --- the wait --------------------------------------------------------------------------------- */
+
+/* Whether the peer's changes were refused, and no full resync has brought them since. */
+bool reserve_is_refusing(const struct engine_peer *peer);
+/* Whether the next full resync has to wait. */
+bool reserve_is_pausing(const struct engine_peer *peer, enum group group);
+/* Ends the pause early if the peer's health report shows that it has deleted many keys. */
+void reserve_receive_health(struct engine_peer *peer, const struct health *health);
+/* Ends the pause early if there is room. */
+void reserve_tick(struct engine *engine);
+
+#endif

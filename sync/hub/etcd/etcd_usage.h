@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* etcd_usage.h - estimates the headroom of a hub that stores its twins in etcd.
+ *
+ * etcd's figures are a second or two old, and a site can write much in that time.  The estimate
+ * therefore adds what this hub has stored since an earlier sample.
+ *
+ * Ownership: zeroed memory.  Pure. */
+#ifndef SYNC_HUB_ETCD_ETCD_USAGE_H
+#define SYNC_HUB_ETCD_ETCD_USAGE_H
+
+#include "shim/store/headroom.h"
+#include "sync/etcd/health.h"
+
+#define ETCD_USAGE_SAMPLES 3
+
+struct etcd_usage {
+	struct etcd_health health;
+	int64_t compacted;
+	/* The bytes in use at each of the last ticks, oldest first, plus those stored since. */
+	int64_t projected_bytes[ETCD_USAGE_SAMPLES];
+};
+
+/* Call once a second. */
+void etcd_usage_tick(struct etcd_usage *usage, const struct etcd_health *health, int64_t compacted);
+void etcd_usage_add(struct etcd_usage *usage, int64_t bytes);
+/* assumed_quota_bytes applies if etcd does not report its quota, unless etcd has outgrown it.
+ * The disk is that of the mirrors.  Returns false if etcd does not report its size. */
+bool etcd_usage_headroom(const struct etcd_usage *usage, int64_t assumed_quota_bytes,
+			 int64_t disk_free_bytes, struct headroom *ret_room);
+
+#endif

@@ -1,0 +1,102 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+#
+# reserve.sh [own|pair|disk|etcd]... : a site that outgrows its hub is stalled and named, while another site and the
+# clients of the twins go on. The site continues when it has shrunk. The arguments say what limits the hub.
+# OLD_KEDGE=PROGRAM runs the sites with that release.
+# Ends with "N passed, N failed"; exit 77 = etcd cannot be built, or there are no mount namespaces.
+set -u
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+# shellcheck source=tests/sync/hub/single.sh
+. "$here/single.sh"
+
+if [[ " $* " = *" disk "* && -z ${IN_NAMESPACE:-} ]]; then # a small disk needs a mount namespace
+	unshare -rm true 2>/dev/null || skip "cannot create a mount namespace"
+	IN_NAMESPACE=1 exec unshare -rm "$0" "$@"
+fi
+
+quota=$((32 << 20))
+stall_is() { ask "$1" "any((.sites // .peers)[]; .site == \"$2\" and .link and .stalled == $3)" status; } # SERVER SITE CAUSE
+leads() { ctl "${ports[$1]}" put /probe 1 >/dev/null 2>&1; } # SERVER
+has_entry() { "$1" "$2" | grep -F "$3" >/dev/null; } # site|cloud OBJECT TEXT
+
+start_hub() {
+	local etcd_port=
+	case $kind in
+	own) hub_start "$hub" --quota-backend-bytes "$quota" ;;
+	pair)
+		hub_start "$hub" --quota-backend-bytes "$quota"
+		[ -e "$work/second.pid" ] || hub_start second --quota-backend-bytes "$quota"
+		until_true 60 leads "$hub" || die "the pair has no leader"
+		;;
+	disk) hub_start "$hub" ;;
+	etcd)
+		hub_start "$hub" --sync-etcd "127.0.0.1:${ports[store]}"
+		etcd_port=${ports[store]}
+		;;
+	esac
+	cloud_port=${etcd_port:-${ports[$hub]}}
+}
+
+prepare_hub() {
+	case $kind in
+	pair) pair_create "$hub" second ;;
+	disk)
+		mkdir "$work/$hub"
+		mount -t tmpfs -o size=64m,mode=700 none "$work/$hub" || skip "cannot mount a tmpfs"
+		trap 'umount -l "$work/disk"; servers_end' EXIT
+		;;
+	etcd) etcd_start store "$etcd_bin" --quota-backend-bytes "$quota" ;;
+	esac
+}
+
+start_site() { # NAME
+	until_true 30 site_join "$1" "$hub" || die "site $1 cannot join $hub"
+	kedge=${OLD_KEDGE:-$kedge} serve "$1"
+	check "$1 is in sync" is_even "$1"
+}
+
+check_stall() { # ROUND
+	local name=$quiet
+	check "$kind: the hub names the growing site" stall_is "$hub" "$big" '"hub-reserve"'
+	if [ -z "${OLD_KEDGE:-}" ]; then
+		check "$kind: the site names the cause" stall_is "$big" "$big" '"hub-reserve"'
+	fi
+	check "$kind: the site is not in sync" eval "! is_even $big"
+	check "$kind: the hub has the metric" metric_is "$hub" "kedge_sync_stalled_by_reserve{site=\"$big\"}" 1
+	check "$kind: the Site object reports the stall" site_state_is "$hub" "$big" Stalled
+	check "$kind: a twin accepts writes" cloud "down-$1" a=down
+	check "$kind: the other site receives" has_entry site "down-$1" down
+	site "up-$1" a=up
+	check "$kind: the other site sends" has_entry cloud "up-$1" up
+	check "$kind: the other site is not stalled" stall_is "$hub" "$quiet" null
+	name=$big
+	check "$kind: the stalled twin accepts writes" cloud "down-$1" a=down
+	check "$kind: the stalled site receives" has_entry site "down-$1" down
+}
+
+servers_begin
+for kind in "${@:-own}"; do
+	hub=$kind big=big-$kind quiet=quiet-$kind name=big-$kind
+	prepare_hub
+	start_hub
+	start_site "$big"
+	start_site "$quiet"
+	site kept a=kept
+	head -c 500000 /dev/urandom >"$work/value"
+	for i in $(seq 140); do
+		ctl "${ports[$big]}" put "$prefix/junk-$i" <"$work/value" >/dev/null || die "the site refuses a write"
+	done
+	check_stall 1
+	crash "$hub"
+	start_hub
+	check_stall 2
+	ctl "${ports[$big]}" del --prefix "$prefix/junk-" >/dev/null
+	patience=330 check "$kind: the site continues when it has shrunk" is_even "$big"
+	site later a=later
+	check "$kind: its later writes arrive" has_entry cloud later later
+	check "$kind: the stall ends" stall_is "$hub" "$big" null
+	check "$kind: the twin has kept its other data" has_entry cloud kept kept
+	stop "$big" "$quiet" "$hub"
+done
+finish

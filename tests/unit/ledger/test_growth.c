@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_growth.c - which changes a hub admits, and how much of its reserve is then left. */
+#include "sync/ledger/growth.h"
+
+#include "shim/base/limits.h"
+#include "sync/hub/etcd/etcd_usage.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#define MB ((int64_t)MIB)
+#define QUOTA_BYTES (2048 * MB)
+#define RESERVE_BYTES (QUOTA_BYTES / 8)
+
+static struct headroom room_with(int64_t free_bytes)
+{
+	return (struct headroom){QUOTA_BYTES - free_bytes, free_bytes, .head = 1};
+}
+
+/* Nothing is compacted, so each write takes space. */
+static bool try_write(struct growth *growth, struct headroom *room, int64_t written_bytes,
+		      int64_t replaced_bytes)
+{
+	struct growth_request request = {{written_bytes, replaced_bytes}, written_bytes, 0};
+
+	if (!growth_admits(growth, room, &request))
+		return false;
+	growth_add(growth, room, request.change);
+	room->used_bytes += written_bytes;
+	room->free_bytes -= written_bytes;
+	room->head++;
+	return true;
+}
+
+static void write_until_refused(struct growth *growth, struct headroom *room,
+				int64_t replaced_bytes)
+{
+	while (try_write(growth, room, MB, replaced_bytes))
+		assert_true(room->free_bytes > 0);
+}
+
+static void test_one_site_takes_a_fifth_of_the_reserve(void **state)
+{
+	const int64_t replaced_bytes[] = {0, MB, MB + 1};
+
+	(void)state;
+	for (size_t i = 0; i < 3; i++) {
+		struct headroom room = room_with(QUOTA_BYTES);
+		struct growth growth = {0};
+
+		write_until_refused(&growth, &room, replaced_bytes[i]);
+		assert_in_range(room.free_bytes, RESERVE_BYTES * 79 / 100,
+				RESERVE_BYTES * 81 / 100);
+	}
+}
+
+static void test_many_growing_sites_leave_room_for_a_small_write(void **state)
+{
+	struct headroom room = room_with(QUOTA_BYTES);
+
+	(void)state;
+	for (int site = 0; site < 1000; site++)
+		write_until_refused(&(struct growth){0}, &room, 0);
+	assert_true(try_write(&(struct growth){0}, &room, 100 * KIB, 0));
+}
+
+static void test_creating_and_deleting_counts_as_growth(void **state)
+{
+	struct headroom room = room_with(RESERVE_BYTES);
+	struct growth growth = {0};
+
+	(void)state;
+	while (try_write(&growth, &room, MB, 0)) {
+		assert_true(try_write(&growth, &room, 0, MB));
+		assert_true(room.free_bytes > RESERVE_BYTES * 3 / 4);
+	}
+}
+
+static void test_a_compaction_ends_history_but_not_live_growth(void **state)
+{
+	struct headroom room = room_with(RESERVE_BYTES), other = room;
+	struct growth history = {0}, live = {0};
+
+	(void)state;
+	write_until_refused(&history, &room, MB);
+	room.compacted = room.head - 5;
+	assert_false(try_write(&history, &room, 10 * MB, 10 * MB));
+	room.compacted = room.head;
+	assert_true(try_write(&history, &room, 10 * MB, 10 * MB));
+
+	write_until_refused(&live, &other, 0);
+	other.compacted = other.head;
+	assert_false(try_write(&live, &other, MB, 0));
+}
+
+static void test_a_record_keeps_the_growth(void **state)
+{
+	const struct growth growth = {1, {{2, 3}, {4, 5}}};
+	struct buffer buffer = BUFFER_INIT(KIB);
+	struct growth decoded;
+
+	(void)state;
+	assert_true(growth_encode(&growth, &buffer));
+	decoded = growth_decode(buffer_bytes(&buffer));
+	assert_memory_equal(&decoded, &growth, sizeof(growth));
+	buffer.size--;
+	decoded = growth_decode(buffer_bytes(&buffer));
+	assert_int_equal(growth_bytes(&decoded), 0);
+	buffer_fini(&buffer);
+}
+
+static int64_t etcd_free_bytes(const struct etcd_usage *usage, int64_t disk_free_bytes)
+{
+	struct headroom room;
+
+	assert_true(etcd_usage_headroom(usage, 100 * MB, disk_free_bytes, &room));
+	return room.free_bytes;
+}
+
+static void test_writes_count_until_etcd_reports_them(void **state)
+{
+	struct etcd_health health = {.in_use_bytes = MB, .quota_bytes = 50 * MB};
+	struct etcd_usage usage = {0};
+
+	(void)state;
+	etcd_usage_tick(&usage, &health, 0);
+	etcd_usage_add(&usage, 9 * MB);
+	etcd_usage_tick(&usage, &health, 0);
+	assert_int_equal(etcd_free_bytes(&usage, QUOTA_BYTES), 40 * MB);
+	health.in_use_bytes = 5 * MB;
+	for (int i = 0; i < ETCD_USAGE_SAMPLES; i++)
+		etcd_usage_tick(&usage, &health, 0);
+	assert_int_equal(etcd_free_bytes(&usage, QUOTA_BYTES), 45 * MB);
+	assert_int_equal(etcd_free_bytes(&usage, MB), MB);
+}
+
+static void test_an_unreported_quota_is_assumed_until_etcd_outgrows_it(void **state)
+{
+	struct etcd_health health = {.database_bytes = 60 * MB, .in_use_bytes = 10 * MB};
+	struct etcd_usage usage = {0};
+	struct headroom room;
+
+	(void)state;
+	assert_false(etcd_usage_headroom(&usage, 100 * MB, QUOTA_BYTES, &room));
+	etcd_usage_tick(&usage, &health, 0);
+	assert_int_equal(etcd_free_bytes(&usage, QUOTA_BYTES), 90 * MB);
+	health.database_bytes = 101 * MB;
+	etcd_usage_tick(&usage, &health, 0);
+	assert_int_equal(etcd_free_bytes(&usage, QUOTA_BYTES), QUOTA_BYTES);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_one_site_takes_a_fifth_of_the_reserve),
+		cmocka_unit_test(test_many_growing_sites_leave_room_for_a_small_write),
+		cmocka_unit_test(test_creating_and_deleting_counts_as_growth),
+		cmocka_unit_test(test_a_compaction_ends_history_but_not_live_growth),
+		cmocka_unit_test(test_a_record_keeps_the_growth),
+		cmocka_unit_test(test_writes_count_until_etcd_reports_them),
+		cmocka_unit_test(test_an_unreported_quota_is_assumed_until_etcd_outgrows_it),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
