@@ -2,7 +2,7 @@
 #include "sync/engine/peer/reserve.h"
 
 #include "sync/engine/apply/merge.h"
-#include "sync/engine/resync/asking.h"
+#include "sync/engine/resync/stage.h"
 
 #include <sys/param.h>
 
@@ -29,7 +29,8 @@ static struct growth_change in_store(const struct engine *engine, struct growth_
 				      copies * change.replaced_bytes};
 }
 
-static enum err check(struct engine_peer *peer, const struct growth_request *request)
+static enum err check(struct engine *engine, const struct site *site,
+		      const struct growth_request *request)
 {
 	struct growth growth;
 	struct headroom room;
@@ -37,10 +38,10 @@ static enum err check(struct engine_peer *peer, const struct growth_request *req
 	struct arena arena;
 	enum err e;
 
-	if (!read_room(peer->engine, &room))
+	if (!read_room(engine, &room))
 		return ERR_OK;
 	arena_init(&arena, KEY_ARENA_BYTES);
-	e = record_get(&peer->engine->reader, record_growth(&peer->actor.site), &arena, &record);
+	e = record_get(&engine->reader, record_growth(site), &arena, &record);
 	if (!e) {
 		growth = growth_decode(record);
 		e = growth_admits(&growth, &room, request) ? ERR_OK : ERR_NO_SPACE;
@@ -166,28 +167,29 @@ bool reserve_stage_fits(const struct engine *engine, size_t staged_bytes, size_t
 	return !read_room(engine, &room) || growth_admits(&(struct growth){0}, &room, &request);
 }
 
-enum err reserve_check_page(const struct engine *engine, struct engine_peer *peer,
+enum err reserve_check_page(const struct stage *stage, struct engine_peer *peer,
 			    size_t staged_bytes, size_t added_bytes)
 {
 	struct growth_request request =
-		resync_request(engine, (int64_t)staged_bytes, (int64_t)added_bytes);
+		resync_request(stage->engine, (int64_t)staged_bytes, (int64_t)added_bytes);
 
-	if (!added_bytes || reserve_stage_fits(engine, staged_bytes, added_bytes))
+	if (!added_bytes || reserve_stage_fits(stage->engine, staged_bytes, added_bytes))
 		return ERR_OK;
 	if (peer)
-		begin_pause(peer, engine->asking->group, &request);
+		begin_pause(peer, stage->group, &request);
 	return ERR_NO_SPACE;
 }
 
-enum err reserve_check_reveal(struct engine_peer *peer, struct growth_change change)
+enum err reserve_check_reveal(const struct stage *stage, struct engine_peer *peer,
+			      struct growth_change change)
 {
-	struct growth_request request = resync_request(peer->engine, change.written_bytes, 0);
+	struct growth_request request = resync_request(stage->engine, change.written_bytes, 0);
 	enum err e;
 
-	request.change = in_store(peer->engine, change);
-	e = change.written_bytes ? check(peer, &request) : ERR_OK;
-	if (e == ERR_NO_SPACE)
-		begin_pause(peer, peer->engine->asking->group, &request);
+	request.change = in_store(stage->engine, change);
+	e = change.written_bytes ? check(stage->engine, &stage->peer, &request) : ERR_OK;
+	if (e == ERR_NO_SPACE && peer)
+		begin_pause(peer, stage->group, &request);
 	return e;
 }
 
@@ -245,7 +247,7 @@ static void tick_wait(struct engine_peer *peer, enum group group)
 		keep_sender_waiting(peer, group);
 	if (!reserve_is_pausing(peer, group))
 		return;
-	e = check(peer, &wait->request);
+	e = check(peer->engine, &peer->actor.site, &wait->request);
 	if (!e)
 		wait->until_ms = 0;
 	else if (err_is_fault(e))

@@ -17,6 +17,7 @@
 #include "sync/ledger/growth.h"
 
 struct merge;
+struct stage;
 
 struct reserve_wait { /* of one peer and group; zeroed memory: nothing was refused */
 	struct growth_request request;
@@ -52,10 +53,11 @@ void reserve_refuse_window(struct engine_peer *peer, enum group group,
 
 /* Whether a stage may grow by added_bytes.  This function reports nothing and starts no pause. */
 bool reserve_stage_fits(const struct engine *engine, size_t staged_bytes, size_t added_bytes);
-/* `peer` is NULL while there is no connection. */
-enum err reserve_check_page(const struct engine *engine, struct engine_peer *peer,
+/* For these two, `peer` is NULL while there is no connection. */
+enum err reserve_check_page(const struct stage *stage, struct engine_peer *peer,
 			    size_t staged_bytes, size_t added_bytes);
-enum err reserve_check_reveal(struct engine_peer *peer, struct growth_change change);
+enum err reserve_check_reveal(const struct stage *stage, struct engine_peer *peer,
+			      struct growth_change change);
 
 /* --- the wait --------------------------------------------------------------------------------- */
 

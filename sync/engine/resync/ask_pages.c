@@ -56,8 +56,7 @@ static enum err check_room(const struct stage_job *job, const struct asking *ask
 
 	if (asking->done < asking->outdated && job->live_bytes <= asking->outdated_bytes)
 		return ERR_OK;
-	e = reserve_check_page(asking->engine, job->job.peer, asking->staged_bytes,
-			       job->live_bytes);
+	e = reserve_check_page(&job->stage, job->job.peer, asking->staged_bytes, job->live_bytes);
 	return e ? e
 		 : stage_check_room(&job->stage, job->job.peer, asking->staged_bytes + job->bytes);
 }
