@@ -36,6 +36,7 @@
 struct chunk_cache;
 struct delta_context;
 struct engine;
+struct headroom;
 struct stamper;
 struct stampers;
 struct engine_peer;
@@ -85,6 +86,10 @@ struct engine_host {
 	/* Receives the messages of pod access (sync/access).  If NULL, peers send none. */
 	void (*access)(void *context, struct engine_peer *peer,
 		       const struct access_message *message);
+	/* For the reserve of a hub (reserve.h); either may be NULL.  headroom() returns false if
+	 * the figures are not known.  stored() reports what a peer has added to the store. */
+	bool (*headroom)(void *context, struct headroom *ret_room);
+	void (*stored)(void *context, int64_t bytes);
 };
 
 struct engine_config {

@@ -18,6 +18,7 @@
 #include "sync/engine/job.h"
 #include "sync/engine/life.h"
 #include "sync/engine/peer/reconnects.h"
+#include "sync/engine/peer/reserve.h"
 #include "sync/engine/peer/transfer.h"
 #include "sync/engine/resync/suspend.h"
 #include "sync/engine/review/review.h"
@@ -173,6 +174,7 @@ struct engine_peer {
 	/* Rows here that comparisons with it wrote, on this link: it has what they tell. */
 	struct revset brought[GROUPS];
 	struct room_wait room_waits[GROUPS];
+	struct reserve_wait reserve_waits[GROUPS];
 	struct answering *answering;
 	struct session_open open; /* waits for a moment without a job */
 	bool has_open;

@@ -152,6 +152,8 @@ static void host_health(void *context, struct engine_peer *peer, const struct he
 	struct sync_site *site = context;
 	struct sync_conn *conn = sync_site_conn(site, peer);
 
+	if (!site->config.is_hub)
+		conn->refuses_growth = health->refuses_growth;
 	/* Until it is in sync, the site may have a receipt without the objects before it. */
 	if (site->config.is_hub && site->config.is_twin && conn->was_even &&
 	    !conn->status.checks_receipts)

@@ -89,6 +89,7 @@ struct sync_conn {
 				    * a second old at most */
 	bool was_even;		   /* since it is up */
 	bool is_kept_out;	   /* another box is the site (boxes.h) */
+	bool refuses_growth;	   /* as in the last health report from the hub to the site */
 	uint64_t checks;	   /* peer_status.check that were taken over */
 	struct held_reports held_reports;
 	struct health_pace health_pace;

@@ -6,6 +6,7 @@
 #include "shim/app/runtime/hub_compaction.h"
 #include "shim/base/list.h"
 #include "shim/base/log.h"
+#include "shim/store/headroom.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -81,6 +82,7 @@ static void on_tick(struct loop_timer *timer)
 static void on_hub_tick(struct loop_timer *timer)
 {
 	struct compactor *compactor = container_of(timer, struct compactor, timer);
+	struct headroom room = store_headroom(compactor->store);
 	struct store_stats stats;
 
 	store_stats(compactor->store, &stats);
@@ -92,6 +94,7 @@ static void on_hub_tick(struct loop_timer *timer)
 					       .compacted = store_compacted(compactor->store),
 					       .in_use_bytes = stats.in_use_bytes,
 					       .quota_bytes = stats.quota_bytes,
+					       .capacity_bytes = headroom_capacity_bytes(&room),
 				       }));
 }
 

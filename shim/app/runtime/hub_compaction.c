@@ -16,10 +16,19 @@ static void begin_period(struct hub_compaction *compaction, const struct store_s
 	compaction->follows_client = follows_client;
 }
 
+static int64_t limit_bytes(const struct store_sample *sample)
+{
+	int64_t quota_bytes = sample->quota_bytes > 0 ? sample->quota_bytes : QUOTA_BYTES_DEFAULT;
+
+	return sample->capacity_bytes > 0 && sample->capacity_bytes < quota_bytes
+		       ? sample->capacity_bytes
+		       : quota_bytes;
+}
+
 static bool is_period_over(const struct hub_compaction *compaction,
 			   const struct store_sample *sample)
 {
-	int64_t quota_bytes = sample->quota_bytes > 0 ? sample->quota_bytes : QUOTA_BYTES_DEFAULT;
+	int64_t quota_bytes = limit_bytes(sample);
 	bool is_pressed = sample->in_use_bytes > quota_bytes / 2 && !compaction->follows_client;
 
 	return compaction->grown_bytes >= quota_bytes / QUOTA_SHARE ||

@@ -19,6 +19,7 @@ struct store_sample {
 	int64_t now_ms; /* monotonic */
 	int64_t head, compacted;
 	int64_t in_use_bytes, quota_bytes;
+	int64_t capacity_bytes; /* replaces the quota if the disk is smaller; 0: not known */
 };
 
 struct hub_compaction {

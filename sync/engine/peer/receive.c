@@ -36,6 +36,7 @@ static void hear_health(struct engine_peer *peer, const struct health *health)
 {
 	const struct engine_host *host = &peer->engine->config.host;
 
+	reserve_receive_health(peer, health);
 	if (!peer->shares_held)
 		site_holds_receive_report(peer, &(struct held_report){.count = health->held});
 	/* A peer with an unfinished reveal does not complete the handshake, and says here why. */

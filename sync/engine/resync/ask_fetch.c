@@ -39,7 +39,8 @@ static enum err forget_if_staged(struct asking *asking, size_t at, struct arena 
 	if (e)
 		return e;
 	claims_fini(&staged.claims);
-	asking->staged_bytes -= MIN(entry_bytes(&staged.entry), asking->staged_bytes);
+	asking->staged_bytes -= MIN(entry_live_bytes(&staged.entry), asking->staged_bytes);
+	asking->outdated_bytes += entry_live_bytes(&staged.entry);
 	asking->keys[at] = asking->keys[asking->outdated];
 	asking->keys[asking->outdated++] = key;
 	return ERR_OK;

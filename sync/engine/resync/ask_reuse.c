@@ -61,7 +61,7 @@ static enum err add_key(void *context, const struct staged_key *staged, struct a
 	     !grow_on_heap(&reused->list, &reused->capacity, 256, sizeof(key))))
 		return fault(ERR_NOMEM, "%zu staged keys", reused->count + 1);
 	reused->list[reused->count++] = key;
-	asking->staged_bytes += entry_bytes(entry);
+	asking->staged_bytes += entry_live_bytes(entry);
 	return ERR_OK;
 }
 
@@ -117,7 +117,9 @@ enum err asking_reuse(struct asking *asking, struct scan_slice *slice)
 		e = substitute(&asking->mine->sequence, reused);
 	}
 	asking->lacks_room =
-		reused->count && !stage_fits(&asking->stage, asking->staged_bytes + PAGE_BYTES_MAX);
+		reused->count &&
+		(!stage_fits(&asking->stage, asking->staged_bytes + PAGE_BYTES_MAX) ||
+		 !reserve_stage_fits(asking->engine, asking->staged_bytes, PAGE_BYTES_MAX));
 	free(reused->list);
 	reused->list = NULL;
 	return e;

@@ -50,7 +50,9 @@ void ask_end(struct engine *engine)
 	engine->asking = NULL;
 	if (!asking)
 		return;
-	if (asking->failure || (asking->done && !asking->is_over))
+	/* The host logs a refusal by the reserve once, and not for each attempt. */
+	if ((asking->failure || (asking->done && !asking->is_over)) &&
+	    !(asking->peer && reserve_is_pausing(asking->peer, asking->group)))
 		engine_notice(engine, NOTICE_SESSION_BROKEN, asking->peer, bytes_of(NULL, 0),
 			      asking->failure ? err_text(asking->failure) : "");
 	if (asking->peer)

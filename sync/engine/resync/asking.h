@@ -20,12 +20,13 @@ struct asking {
 	struct engine_peer *peer; /* NULL while it is suspended */
 	struct suspension suspension;
 	struct stage stage;
-	size_t staged_bytes;
+	size_t staged_bytes; /* without deletions */
 	/* An earlier attempt has left a stage that may not fit.  The peer may have deleted those
 	 * keys since, so the comparison ends first, and the first `outdated` keys are the staged
 	 * ones. */
 	bool lacks_room;
 	size_t outdated;
+	size_t outdated_bytes; /* of their records, less the bytes that have replaced them */
 	enum group group;
 	uint64_t session;
 	uint64_t answer; /* the peer's number for it; 0: not opened yet */

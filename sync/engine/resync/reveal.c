@@ -41,11 +41,14 @@ static enum err prepare_first(struct revealing *reveal)
 static enum err accept_order(struct revealing *reveal)
 {
 	struct revealed_rows *rows = &reveal->stage.engine->revealed[reveal->stage.group];
+	struct engine_peer *peer = reveal->batch.job.peer;
 	enum err e;
 
 	if (reveal->is_resumed || !reveal->order.staged_bytes)
 		return ERR_OK;
-	e = stage_check_room(&reveal->stage, reveal->batch.job.peer, reveal->order.staged_bytes);
+	e = reserve_check_reveal(&reveal->stage, peer, reveal->order.change);
+	if (!e)
+		e = stage_check_room(&reveal->stage, peer, reveal->order.staged_bytes);
 	if (e)
 		return e;
 	revset_fini(&rows->revisions);

@@ -29,7 +29,8 @@ struct reveal_order {
 	struct ordered_change *keys;
 	size_t count;
 	size_t capacity;
-	size_t staged_bytes; /* of the keys that need a merge */
+	size_t staged_bytes;	     /* of the keys that need a merge */
+	struct growth_change change; /* that the merge of those keys makes */
 	struct arena arena;
 	struct stage_cursor cursor;
 };

@@ -21,14 +21,15 @@ size_t stage_records_max(const struct engine *engine)
 
 /* Each commit of the merge frees the records that it has merged, so the disk never needs room for
  * a whole second copy.  The quarter is for journal entries and partly filled pages. */
-static enum err check_room(struct store *store, int64_t bytes)
+static enum err check_room(const struct engine *engine, int64_t bytes)
 {
+	struct store *store = engine->store;
 	struct store_stats stats;
 
 	store_stats(store, &stats);
 	/* A full database refuses the writes of clients.  A small resync passes anyway, because it
-	 * may bring the deletions that make room. */
-	if (bytes > QUOTA_EXEMPT_BYTES && stats.quota_bytes > 0 &&
+	 * may bring the deletions that make room.  At a hub, reserve.h guards the quota. */
+	if (!engine->config.host.headroom && bytes > QUOTA_EXEMPT_BYTES && stats.quota_bytes > 0 &&
 	    stats.in_use_bytes + bytes / 4 >= stats.quota_bytes)
 		return ERR_NO_SPACE;
 	return store_room_for(store, MIN(bytes, (int64_t)REVEAL_BYTES_MAX) + bytes / 4);
@@ -36,13 +37,13 @@ static enum err check_room(struct store *store, int64_t bytes)
 
 bool stage_fits(const struct stage *stage, size_t bytes)
 {
-	return !check_room(stage->engine->store, (int64_t)bytes);
+	return !check_room(stage->engine, (int64_t)bytes);
 }
 
 enum err stage_check_room(const struct stage *stage, struct engine_peer *peer, size_t bytes)
 {
 	int64_t needed = (int64_t)bytes;
-	enum err e = check_room(stage->engine->store, needed);
+	enum err e = check_room(stage->engine, needed);
 
 	if (e)
 		engine_notice(stage->engine, NOTICE_NO_ROOM, peer, bytes_of(NULL, 0), "");
@@ -60,8 +61,7 @@ bool stage_waits_for_room(struct engine_peer *peer, enum group group)
 {
 	struct room_wait *wait = &peer->room_waits[group];
 
-	if (engine_now(peer->engine) < wait->until_ms &&
-	    check_room(peer->engine->store, wait->bytes)) {
+	if (engine_now(peer->engine) < wait->until_ms && check_room(peer->engine, wait->bytes)) {
 		peer->status.refusal = ERR_NO_SPACE;
 		return true;
 	}
