@@ -21,6 +21,7 @@
 #include "shim/store/event.h"
 #include "shim/store/group.h"
 #include "shim/store/listener.h"
+#include "shim/store/quota.h"
 
 #define STORE_DB_NAME "kedge.db" /* inside the data folder */
 #define STORE_LOCK_NAME "kedge.lock"
@@ -91,15 +92,6 @@ void store_close(struct store *store);
 enum err store_submit(struct store *store, struct op *op);
 /* A chain of ops, by their nodes, with one wake-up; all or none, as above. */
 enum err store_submit_chain(struct store *store, struct inbox_chain *ops);
-
-/* etcd's check before Put, Txn and LeaseGrant: file size + cost >= quota raises the alarm and
- * answers NO_SPACE.  So does a disk of which only the reserve is left (room.h), whatever the quota.
- * cost_bytes: 256 + key + value for a put, 64 for a grant, the dearer branch of a transaction. */
-enum err store_quota_check(struct store *store, int64_t cost_bytes);
-/* The same for what comes from other sites; it may take half of the reserve. */
-enum err store_room_check(struct store *store);
-/* Whether the disk has more than its reserve left. */
-bool store_has_room(const struct store *store);
 
 /* Who may write what.  One state record says it (sync.h), and somebody above the store understands
  * it: he is asked on the writer before each op that has an asker.  An error is the op's answer. */
