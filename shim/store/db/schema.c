@@ -244,7 +244,8 @@ enum err schema_start(struct conn *conn, struct schema_numbers *ret_numbers)
 		numbers.sweeping = numbers.compacted;
 	if (numbers.sweeping == SWEEPING_UNKNOWN) {
 		numbers.sweeping = numbers.compacted;
-		e = conn_setting_set(conn, SETTING_SWEEPING, numbers.sweeping);
+		if (!private_index_is_on()) /* A run that cannot write sweeps nothing. */
+			e = conn_setting_set(conn, SETTING_SWEEPING, numbers.sweeping);
 	}
 	if (!e && !private_index_is_on()) /* A run that cannot write needs no term of its own. */
 		e = conn_setting_set(conn, SETTING_TERM, (int64_t)++numbers.identity.term);

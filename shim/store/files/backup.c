@@ -155,6 +155,8 @@ enum err fresh_finish(struct fresh_file *fresh)
 
 	if (!e)
 		e = conn_do(&fresh->conn, STMT_COMMIT);
+	if (!e) /* A start on a full disk could not change the mode. */
+		e = conn_exec(&fresh->conn, "PRAGMA journal_mode=WAL");
 	if (e)
 		return e;
 	conn_close(&fresh->conn);

@@ -27,7 +27,7 @@ struct fresh_file {
 
 enum err fresh_open(struct fresh_file *fresh, const char *path,
 		    const struct store_identity *identity);
-/* Commits, syncs, gives the file its name, syncs the folder. */
+/* Commits, switches the file to WAL mode, syncs it, gives it its name, and syncs the directory. */
 enum err fresh_finish(struct fresh_file *fresh);
 /* Leaves nothing behind of a file that was not finished; releases memory in any case. */
 void fresh_fini(struct fresh_file *fresh);

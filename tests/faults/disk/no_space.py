@@ -123,6 +123,42 @@ def alone(site, kind, how):
         recovers(disk, server, ledger)
 
 
+def restored(site, role, how):
+    """The first start of a restored database happens on a full disk."""
+    hub, server = hub_and_site(site) if role == "site" else (None, single(site))
+    ledger, later, saved = Ledger(), Ledger(), site.directory / "saved.db"
+    with Disk(site, "tmpfs") as disk:
+        disk.take(server)
+        ledger.write(server, 5)
+        if hub:
+            ledger.check(hub, TWIN)
+        server.must("snapshot", "save", saved)
+        later.entries = dict(ledger.entries)
+        later.write(server, 2)
+        if hub:
+            later.check(hub, TWIN)
+        seen = server.revision()
+        server.stop()
+        if how == "new":
+            shutil.rmtree(server.directory)
+        server.must("snapshot", "restore", saved, *(["--replace"] if how == "replace" else []))
+        subprocess.run(["chown", "-R", f"{USER}:{USER}", server.directory], check=True)
+        for _ in range(2):
+            restart_without_space(disk, server, "kill")
+            ledger.check(server)
+            require("the revision is new", server.revision() > seen)
+            require("writes are refused", is_refused(server))
+        seen = server.revision()
+        disk.free()
+        eventually("writes resume", lambda: server.call("kv/put", key=encode("resumed")))
+        require("no revision is used twice", server.revision() > seen)
+        ledger.check(server)
+        if hub:
+            later.write(server, 2)
+            later.check(hub, TWIN)
+            later.check(server)
+
+
 def no_restart_without_space(site):
     """A btrfs without space for metadata still reports some free space."""
     server, ledger = single(site), Ledger()
@@ -336,7 +372,8 @@ SCENARIOS = """alone:tmpfs:stop alone:ext4:stop alone:ext4:kill alone:btrfs:stop
 little_space other_readers running_on_btrfs with_sync:site:ext4:stop with_sync:site:btrfs:kill
 with_sync:hub:ext4:kill with_sync:hub:btrfs:stop pair_member:ext4:stop pair_member:ext4:kill pair_member:btrfs:kill
 lone_leader:ext4 lone_leader:btrfs alone:mixed:stop alone:mixed:kill with_sync:site:mixed:stop
-repair_frees_the_reserve check_without_space no_inodes no_restart_without_space""".split()
+repair_frees_the_reserve check_without_space no_inodes no_restart_without_space restored:single:new
+restored:single:replace restored:site:replace""".split()
 
 if __name__ == "__main__":
     if not os.environ.get("IN_MOUNT_NAMESPACE") and succeeds("unshare", "--mount", "true"):
