@@ -487,6 +487,7 @@ outputs:
         troubles: The current [problems](#problems), each with `alert`, `severity`, `says` and `do`
         revision, keys, database-bytes, quota-bytes: >-
           The revision, the number of keys, and the size and quota of the database
+        quota-used-bytes: The bytes of the database that count against the quota
         disk-bytes, disk-free-bytes, memory-bytes: The size and free space of the data disk, and the server's memory
         clients, watches, slowest-commit-ms: The open connections, the open watches, and the slowest recent commit
         backup: The time of the last backup

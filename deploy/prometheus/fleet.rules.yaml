@@ -17,7 +17,7 @@ groups:
       - record: kedge:sites_linked:sum
         expr: sum by (job, instance) (kedge_site_linked)
       - record: kedge:site_database_used:ratio
-        expr: kedge_site_database_bytes / on (job, instance, site) (kedge_site_quota_bytes > 0)
+        expr: (kedge_site_quota_used_bytes > 0 or kedge_site_database_bytes) / on (job, instance, site) (kedge_site_quota_bytes > 0)
       - record: kedge:site_disk_free:ratio
         expr: kedge_site_disk_free_bytes / on (job, instance, site) (kedge_site_disk_bytes > 0)
 

@@ -43,6 +43,10 @@ tests:
       - {series: 'kedge_site_corrupt_alarm{job="kedge",instance="hub",site="well"}', values: '0x200'}
       - {series: 'kedge_site_database_bytes{job="kedge",instance="hub",site="a"}', values: '86x200'}
       - {series: 'kedge_site_quota_bytes{job="kedge",instance="hub",site="a"}', values: '100x200'}
+      - {series: 'kedge_site_quota_used_bytes{job="kedge",instance="hub",site="a"}', values: '0x200'}
+      - {series: 'kedge_site_database_bytes{job="kedge",instance="hub",site="well"}', values: '100x200'}
+      - {series: 'kedge_site_quota_bytes{job="kedge",instance="hub",site="well"}', values: '100x200'}
+      - {series: 'kedge_site_quota_used_bytes{job="kedge",instance="hub",site="well"}', values: '70x200'}
       - {series: 'kedge_site_disk_free_bytes{job="kedge",instance="hub",site="a"}', values: '9x200'}
       - {series: 'kedge_site_disk_bytes{job="kedge",instance="hub",site="a"}', values: '100x200'}
       - {series: 'kedge_site_slowest_commit_milliseconds{job="kedge",instance="hub",site="a"}', values: '2048x200'}

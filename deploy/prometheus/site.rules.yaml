@@ -11,7 +11,7 @@ groups:
       - record: kedge:errors:rate5m
         expr: sum by (job, instance, grpc_method) (rate(grpc_server_handled_total{job=~".*(kedge|etcd).*",grpc_code=~"Unknown|FailedPrecondition|ResourceExhausted|Internal|Unavailable|DataLoss|DeadlineExceeded"}[5m]))
       - record: kedge:database_used:ratio
-        expr: etcd_mvcc_db_total_size_in_bytes / on (job, instance) (etcd_server_quota_backend_bytes > 0)
+        expr: (kedge_quota_used_bytes or etcd_mvcc_db_total_size_in_bytes) / on (job, instance) (etcd_server_quota_backend_bytes > 0)
       - record: kedge:disk_free:ratio
         expr: kedge_disk_free_bytes / on (job, instance) (kedge_disk_bytes > 0)
 

@@ -80,6 +80,9 @@ tests:
       - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="kedge",instance="b"}', values: '10+1x300'}
       - {series: 'etcd_server_quota_backend_bytes{job="kedge",instance="a"}', values: '100x300'}
       - {series: 'etcd_server_quota_backend_bytes{job="kedge",instance="b"}', values: '5000x300'}
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="kedge",instance="compacted"}', values: '100x300'}
+      - {series: 'kedge_quota_used_bytes{job="kedge",instance="compacted"}', values: '70x300'}
+      - {series: 'etcd_server_quota_backend_bytes{job="kedge",instance="compacted"}', values: '100x300'}
       - {series: 'etcd_mvcc_db_total_size_in_bytes{job="kedge",instance="no-quota"}', values: '90x300'}
       - {series: 'etcd_server_quota_backend_bytes{job="kedge",instance="no-quota"}', values: '0x300'}
       - {series: 'kedge_disk_free_bytes{job="kedge",instance="a"}', values: '9x300'}

@@ -48,7 +48,9 @@
 	  " if unknown.") \
 	X(21, verified_timestamp_seconds, \
 	  "Unix time at which the site last read its whole database without finding corruption; 0" \
-	  " if not since it started.")
+	  " if not since it started.") \
+	X(25, quota_used_bytes, \
+	  "Bytes of the site's database that count against its quota; 0 if unknown.")
 
 struct health {
 	struct bytes version;	     /* of kedge, for people */
@@ -59,5 +61,11 @@ struct health {
 	HEALTH_FIGURES(HEALTH_FIELD)
 #undef HEALTH_FIELD
 };
+
+/* A site that does not report the figure counts its whole file. */
+static inline int64_t health_quota_used_bytes(const struct health *health)
+{
+	return health->quota_used_bytes ? health->quota_used_bytes : health->database_bytes;
+}
 
 #endif

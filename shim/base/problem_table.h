@@ -50,12 +50,12 @@ enum severity {
 	X(CLIENTS_WAIT, "KedgeClientsWait", WARNING, \
 	  "No action is needed while the revision keeps rising.") \
 	X(DATABASE_FULL, "KedgeDatabaseFull", CRITICAL, \
-	  "If the disk is full, free space on it; writes then resume automatically. If the " \
-	  "database has reached its quota, run `etcdctl compact REVISION`, `etcdctl defrag` " \
-	  "and `etcdctl alarm disarm`.") \
+	  "If the disk is full, free space on it. If the database stays at its quota, delete " \
+	  "objects or raise `--quota-backend-bytes`. `kedge status` on that server shows the " \
+	  "cause, and whether writes then resume automatically.") \
 	X(DATABASE_ALMOST_FULL, "KedgeDatabaseAlmostFull", WARNING, \
-	  "Find out which keys grow. Then run `etcdctl compact REVISION` and `etcdctl defrag`, " \
-	  "or raise `--quota-backend-bytes`.") \
+	  "Find out which keys grow, and delete those that you do not need, or raise " \
+	  "`--quota-backend-bytes`. Without Kubernetes or sync, also compact and defragment.") \
 	X(DISK_ALMOST_FULL, "KedgeDiskAlmostFull", CRITICAL, \
 	  "Free space on the disk before writes are refused.") \
 	X(DISK_SLOW, "KedgeDiskSlow", WARNING, \

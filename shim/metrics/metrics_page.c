@@ -162,6 +162,10 @@ static bool write_store(const struct store *store, const struct store_stats *sta
 		{"etcd_mvcc_db_total_size_in_use_in_bytes", GAUGE,
 		 "Total size of the underlying database logically in use in bytes.",
 		 (double)stats->in_use_bytes},
+		{"kedge_quota_used_bytes", GAUGE,
+		 "Bytes that count against the quota: the pages in use if Kubernetes or sync uses "
+		 "the store, and otherwise the whole database.",
+		 (double)stats->used_bytes},
 		{"etcd_mvcc_put_total", COUNTER, "Total number of puts seen by this member.",
 		 (double)stats->puts},
 		{"etcd_mvcc_delete_total", COUNTER, "Total number of deletes seen by this member.",

@@ -109,6 +109,7 @@ static void make_health(struct vitals *vitals, const struct vitals_sample *sampl
 		.keys = store->key_count,
 		.database_bytes = store->file_bytes,
 		.quota_bytes = store->quota_bytes > 0 ? store->quota_bytes : 0,
+		.quota_used_bytes = store->used_bytes,
 		.disk_free_bytes = disk->free_bytes,
 		.disk_bytes = disk->bytes,
 		.memory_bytes = sample->memory_bytes,

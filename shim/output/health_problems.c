@@ -64,7 +64,7 @@ static void add_backup(struct problems *problems, int64_t backup_s, int64_t now_
 
 void health_problems_add(struct problems *problems, const struct health *health, int64_t now_s)
 {
-	int used = percent_of(health->database_bytes, health->quota_bytes);
+	int used = percent_of(health_quota_used_bytes(health), health->quota_bytes);
 
 	if (health->corrupt_alarm)
 		problems_raise(problems, PROBLEM_DATA_DAMAGED, "The database is corrupt.");

@@ -5,7 +5,8 @@
  *
  * A leader of release 0.4.0 or earlier replicates the NOSPACE alarm of its own full disk.  A member
  * that takes over therefore clears a stored alarm if its own disk has free space.  If the quota
- * caused the alarm, the next write raises it again.
+ * caused the alarm, a managed store (quota.h) keeps it, and any other raises it again with the next
+ * write.
  *
  * Threads: low_disk_may_pause() any; the rest the pair's loop.  Internal to shim/pair. */
 #ifndef SHIM_PAIR_LOW_DISK_H

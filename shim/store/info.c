@@ -147,6 +147,7 @@ void store_stats(const struct store *store, struct store_stats *ret_stats)
 		.file_bytes = atomic_load(&store->file_bytes),
 		.in_use_bytes = atomic_load(&store->in_use_bytes),
 		.quota_bytes = store->quota_bytes,
+		.used_bytes = quota_used_bytes(store),
 		.commits = counted(&counters->commits),
 		.commits_failed = counted(&counters->commits_failed),
 		.puts = counted(&counters->puts),

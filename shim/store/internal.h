@@ -50,7 +50,8 @@ struct store {
 	char *db_path;
 	bool is_scratch; /* scratch.h */
 	int lock_fd;
-	int64_t quota_bytes; /* 0: off */
+	int64_t quota_bytes; /* < 0: off */
+	struct quota quota;
 	struct store_identity identity;
 	int64_t restored;
 	bool rolls_back;
@@ -152,8 +153,5 @@ void client_wait_log(const struct store *store);
 enum err scratch_writer_init(struct writer *writer);
 void scratch_reader_init(struct store_reader *reader);
 void scratch_reader_fini(struct store_reader *reader); /* accepts the reader of any store */
-
-/* Sets the in-memory alarm and asks the writer to make it durable. */
-void store_raise_alarm(struct store *store, enum alarm alarm);
 
 #endif

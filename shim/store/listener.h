@@ -29,7 +29,8 @@ struct store_listener {
 	/* Called before a replicated group is replayed.  If it returns false, the store creates no
 	 * events, and a watcher that starts meanwhile reads them from history.  NULL means true. */
 	bool (*is_watched)(void *context);
-	/* The log was compacted at `revision`; called after it is durable. */
+	/* The log was compacted at `revision`; called after it is durable.  The call is repeated
+	 * while the quota refuses writes and readers keep the compacted rows from being removed. */
 	void (*on_compact)(void *context, int64_t revision);
 	/* The writer has called on_done() for the ops of a commit.  A listener that collects
 	 * finished ops should deliver them now. */

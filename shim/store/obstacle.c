@@ -65,7 +65,20 @@ static long long free_mib(const struct store *store)
 static bool has_reached_quota(const struct store *store)
 {
 	return store->quota_bytes > 0 &&
-	       atomic_load(&store->file_bytes) + REQUEST_BYTES_DEFAULT >= store->quota_bytes;
+	       quota_used_bytes(store) + REQUEST_BYTES_DEFAULT >= store->quota_bytes;
+}
+
+static const char *quota_remedy(const struct store *store)
+{
+	if (!store_is_reclaiming(store))
+		return "run etcdctl compact REVISION and etcdctl defrag, or raise "
+		       "quota-backend-bytes; then run etcdctl alarm disarm";
+	if (store->config.quota.keeps_history)
+		return "run etcdctl compact REVISION, which kedge does not do because "
+		       "auto-compaction-retention is set. If that frees too little, delete objects "
+		       "first, or raise quota-backend-bytes; writes resume automatically";
+	return "wait a minute while kedge compacts its history. If that frees too little, delete "
+	       "objects or raise quota-backend-bytes; writes resume automatically";
 }
 
 static void say_no_space(const struct store *store, struct store_obstacle *obstacle)
@@ -100,11 +113,11 @@ static void say_no_space(const struct store *store, struct store_obstacle *obsta
 		    "the disk is almost full: the remaining %lld MiB are reserved for deletes and "
 		    "compaction",
 		    free_mib(store));
-	else if (has_reached_quota(store))
-		say(obstacle, "quota",
-		    "run etcdctl compact REVISION and etcdctl defrag, or raise "
-		    "quota-backend-bytes; then "
-		    "run etcdctl alarm disarm",
+	else if (store_is_reclaiming(store) && quota_has_margin(store))
+		say(obstacle, "alarm", "wait a few seconds; writes resume automatically",
+		    "the database has room again, and kedge is about to clear the NOSPACE alarm");
+	else if (store_is_reclaiming(store) || has_reached_quota(store))
+		say(obstacle, "quota", quota_remedy(store),
 		    "the database has reached its quota of %lld MiB",
 		    (long long)(store->quota_bytes / MIB));
 	else

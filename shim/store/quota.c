@@ -4,7 +4,79 @@
 #include "shim/store/db/room.h"
 #include "shim/store/internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
+
+/* Shares of the quota. */
+#define MARGIN_SHARE 20
+#define LARGE_WRITE_SHARE 8
+#define GOAL_SHARE 4 /* is free after a compaction, which also ends KedgeDatabaseAlmostFull */
+
+static_assert(GOAL_SHARE * (MARGIN_SHARE + LARGE_WRITE_SHARE) <= MARGIN_SHARE * LARGE_WRITE_SHARE,
+	      "the goal includes the margin and the refused write");
+
+/* --- what counts ------------------------------------------------------------------------------ */
+
+static bool is_live(const struct store *store, const char *key)
+{
+	struct version room;
+	const struct version *version =
+		index_get(store->index, bytes_of_string(key), store_head(store), &room);
+
+	return version && !version->tombstone;
+}
+
+/* An API server creates the namespace when it starts.  It writes compact_rev_key after five
+ * minutes, also with another --etcd-prefix and in a store that only has its Events. */
+static bool has_kubernetes(struct store *store)
+{
+	bool is_found;
+
+	if (atomic_load_explicit(&store->quota.has_kubernetes, memory_order_relaxed))
+		return true;
+	pthread_rwlock_rdlock(&store->index_lock);
+	is_found = is_live(store, "/registry/namespaces/kube-system") ||
+		   is_live(store, "compact_rev_key");
+	pthread_rwlock_unlock(&store->index_lock);
+	if (is_found)
+		atomic_store(&store->quota.has_kubernetes, true);
+	return is_found;
+}
+
+bool quota_is_managed(const struct store *store)
+{
+	/* The lock and the cached result do not change what the caller sees of the store. */
+	return store->config.quota.is_synced || has_kubernetes((struct store *)(uintptr_t)store);
+}
+
+int64_t quota_used_bytes(const struct store *store)
+{
+	return atomic_load(quota_is_managed(store) ? &store->in_use_bytes : &store->file_bytes);
+}
+
+static bool has_free(const struct store *store, int64_t bytes)
+{
+	return store->quota_bytes < 0 || bytes < store->quota_bytes - quota_used_bytes(store);
+}
+
+bool quota_has_margin(const struct store *store)
+{
+	return has_free(store, store->quota_bytes / MARGIN_SHARE +
+				       atomic_load(&store->quota.refused_bytes));
+}
+
+bool quota_has_reached_goal(const struct store *store)
+{
+	return has_free(store, store->quota_bytes / GOAL_SHARE);
+}
+
+bool store_is_reclaiming(const struct store *store)
+{
+	return store_stored_alarms(store) == 1u << ALARM_NOSPACE &&
+	       !atomic_load(&store->quota.is_alarm_manual) && quota_is_managed(store);
+}
+
+/* --- alarms ----------------------------------------------------------------------------------- */
 
 static void alarm_done(struct op *op)
 {
@@ -24,12 +96,22 @@ static void submit_alarm(struct store *store, enum alarm alarm)
 		free(op);
 }
 
-void store_raise_alarm(struct store *store, enum alarm alarm)
+/* Sets the alarm in memory.  The caller that sets it first asks the writer to store it. */
+static void raise_quota_alarm(struct store *store, int64_t cost_bytes)
 {
-	if (atomic_fetch_or(&store->alarms, 1u << alarm) & 1u << alarm)
-		return; /* whoever raised it first makes it durable */
+	const unsigned bit = 1u << ALARM_NOSPACE;
+
+	if (cost_bytes > store->quota_bytes / LARGE_WRITE_SHARE && quota_is_managed(store)) {
+		if (quota_has_margin(store))
+			return;
+		cost_bytes = 0;
+	}
+	if (atomic_fetch_or(&store->alarms, bit) & bit)
+		return;
+	atomic_store(&store->quota.refused_bytes, cost_bytes);
+	atomic_store(&store->quota.is_alarm_manual, false); /* A client's op may have failed. */
 	obstacle_tell(store);
-	submit_alarm(store, alarm);
+	submit_alarm(store, ALARM_NOSPACE);
 }
 
 /* The op changes nothing.  It wakes the writer, which then watches for free space. */
@@ -38,6 +120,8 @@ static void raise_disk_alarm(struct store *store)
 	if (obstacle_note_full_disk(store))
 		submit_alarm(store, ALARM_NONE);
 }
+
+/* --- checks ----------------------------------------------------------------------------------- */
 
 /* Asked anew before anybody is refused: the room was measured with the last write. */
 static bool disk_has_room(const struct store *store, int64_t cost_bytes)
@@ -65,8 +149,9 @@ enum err store_quota_check(struct store *store, int64_t cost_bytes)
 
 	if (cost_bytes <= 0)
 		return ERR_OK;
-	if (store->quota_bytes >= 0 && cost_bytes >= store->quota_bytes - file_bytes)
-		store_raise_alarm(store, ALARM_NOSPACE);
+	/* The size of the file settles nearly all checks without a look at the index. */
+	if (cost_bytes >= store->quota_bytes - file_bytes && !has_free(store, cost_bytes))
+		raise_quota_alarm(store, cost_bytes);
 	else if (!disk_has_room(store, cost_bytes))
 		raise_disk_alarm(store);
 	else

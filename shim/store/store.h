@@ -57,6 +57,7 @@ struct store_config {
 	const char *refuses_new; /* a store that is not there is not made, and that is why */
 	bool recovers_rows;	 /* a hub can supply lost rows, so a suspected loss costs little */
 	const struct clock *clock;
+	struct quota_policy quota;
 	struct store_listener listener;
 	struct store_stamp stamp; /* zeroed where sync is off */
 	struct store_consent consent;
@@ -230,6 +231,7 @@ struct store_stats {
 	int64_t file_bytes;   /* the database's pages; its WAL (at most some 16 MiB) not counted */
 	int64_t in_use_bytes; /* <= file_bytes: without free pages */
 	int64_t quota_bytes;  /* as reported by Status */
+	int64_t used_bytes;   /* what counts against the quota: one of the two sizes (quota.h) */
 	int64_t key_count;    /* live keys */
 	int64_t lease_count;
 	uint64_t value_cache_bytes;

@@ -50,7 +50,8 @@
 	  " `kedge site add NAME`.")                                                               \
 	X("quota-backend-bytes", quota_backend_bytes, INT, "0",                                    \
 	  "Database size in bytes that raises the NOSPACE alarm. 0 means 2 GiB, and a negative"    \
-	  " value disables the quota.")                                                            \
+	  " value disables the quota. If Kubernetes or sync uses the store, only the pages in use" \
+	  " count, and kedge clears the alarm when there is room.")                                \
 	X("light-writes", light_writes, BOOL, "false",                                             \
 	  "Defer Kubernetes Events, Lease renewals and apiserver heartbeats for up to 30 s; a"     \
 	  " crash loses the deferred writes.")
@@ -66,8 +67,9 @@
 	  "Time that a write waits so that later writes can share its fsync. The maximum is 1s.")  \
 	X("auto-compaction-retention", auto_compaction_retention, STRING, "0",                     \
 	  "History that automatic compaction keeps. 0 disables it; kube-apiserver runs its own"    \
-	  " compaction. If the option is not set, a hub that no client compacts keeps one to two"  \
-	  " hours of history, or about a quarter of its quota if that is less.")                   \
+	  " compaction. If the option is not set, a store that Kubernetes or sync uses compacts"   \
+	  " when it reaches its quota, and a hub that no client compacts keeps one to two hours"   \
+	  " of history, or about a quarter of its quota if that is less.")                         \
 	X("auto-compaction-mode", auto_compaction_mode, STRING, "periodic",                        \
 	  "periodic (the retention is a duration, in hours if it has no unit) or revision (the"    \
 	  " retention is a number of revisions).")                                                 \

@@ -141,12 +141,18 @@ static enum err open_sync_data(struct program *program)
 	return e;
 }
 
+static bool has_chosen_retention(const struct config *config)
+{
+	return config->origins[CONFIG_auto_compaction_retention].from != CONFIG_FROM_DEFAULT;
+}
+
 static bool open_store(struct program *program, const struct seen *before)
 {
 	bool will_sync = program->sync || program->damaged_sync_file;
 	struct store_config config = {
 		.data_dir = program->stand_in[0] ? program->stand_in : program->config.data_dir,
 		.quota_bytes = program->config.quota_backend_bytes,
+		.quota = {will_sync, has_chosen_retention(&program->config)},
 		.memory_bytes = usable_memory_bytes(""),
 		.no_fsync = program->config.unsafe_no_fsync,
 		.defers_grants = program->config.light_leases,
@@ -431,8 +437,7 @@ static enum err open_compactor(struct program *program)
 {
 	const struct config *config = &program->config;
 
-	if (config->sync_listen[0] &&
-	    config->origins[CONFIG_auto_compaction_retention].from == CONFIG_FROM_DEFAULT)
+	if (config->sync_listen[0] && !has_chosen_retention(config))
 		return compactor_new_for_hub(program->store, &program->compactor);
 	return compactor_new(program->store, config->auto_compaction_mode,
 			     config->auto_compaction_retention, &program->compactor,

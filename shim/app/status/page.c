@@ -132,7 +132,7 @@ void page_put_tiles(struct html *html, const json_t *status, const json_t *now)
 	html_raw(html, "<dl class=tiles>");
 	put_number_tile(html, status, "revision", "Revision", "latest write");
 	put_number_tile(html, status, "keys", "Keys", "objects stored");
-	put_space_tile(html, "Database", number_of(status, "database-bytes"),
+	put_space_tile(html, "Database", number_of(status, "quota-used-bytes"),
 		       number_of(status, "quota-bytes"), 0.85);
 	put_space_tile(html, "Disk in use", disk - number_of(status, "disk-free-bytes"), disk, 0.9);
 	put_number_tile(html, status, "clients", "Clients", "connections");

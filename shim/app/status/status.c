@@ -24,6 +24,7 @@ void status_put_figures(struct out *out, const struct health *health)
 	out_number(out, "keys", health->keys);
 	out_number(out, "database-bytes", health->database_bytes);
 	out_number(out, "quota-bytes", health->quota_bytes);
+	out_number(out, "quota-used-bytes", health_quota_used_bytes(health));
 	out_number(out, "disk-free-bytes", health->disk_free_bytes);
 	out_number(out, "disk-bytes", health->disk_bytes);
 	out_number(out, "memory-bytes", health->memory_bytes);

@@ -269,6 +269,11 @@ void lessor_rest(struct lessor *lessor)
 	lessor->leads = false;
 }
 
+bool lessor_leads(const struct lessor *lessor)
+{
+	return lessor->leads;
+}
+
 void lessor_pause(struct lessor *lessor, bool is_paused, int64_t now_ns)
 {
 	lessor->is_paused = is_paused;

@@ -26,6 +26,7 @@ void lessor_free(struct lessor *lessor);
 void lessor_lead(struct lessor *lessor, int64_t now_ns);
 /* Back to how it began: no time passes. */
 void lessor_rest(struct lessor *lessor);
+bool lessor_leads(const struct lessor *lessor);
 /* No lease is due during a pause.  Afterwards every lease has its full TTL. */
 void lessor_pause(struct lessor *lessor, bool is_paused, int64_t now_ns);
 

@@ -17,14 +17,26 @@ enum err batch_set_alarm(struct batch *batch, enum alarm alarm, bool raise)
 	return e;
 }
 
-enum err batch_change_alarm(struct batch *batch, enum alarm alarm, bool raise, bool *ret_changed)
+/* A client may always clear the alarm of the quota.  The server itself does so only if a managed
+ * store has room, because the next write would raise the alarm again. */
+static bool must_stay(const struct store *store, const struct op *op)
 {
+	return op->in.alarm == ALARM_NOSPACE && !op->asker && store_is_reclaiming(store) &&
+	       !quota_has_margin(store);
+}
+
+enum err batch_change_alarm(struct batch *batch, struct op *op)
+{
+	enum alarm alarm = op->in.alarm;
+	bool raise = op->kind == OP_ALARM_SET;
 	bool is_raised = batch_alarms(batch) & 1u << alarm;
 
-	*ret_changed = false;
-	if (alarm == ALARM_NONE || (!raise && !is_raised))
+	op->out.alarm_changed = false;
+	if (alarm == ALARM_NONE || (!raise && (!is_raised || must_stay(batch->store, op))))
 		return ERR_OK;
-	*ret_changed = is_raised != raise;
+	op->out.alarm_changed = is_raised != raise;
+	if (alarm == ALARM_NOSPACE && !is_raised && op->asker)
+		atomic_store(&batch->store->quota.is_alarm_manual, true);
 	return batch_set_alarm(batch, alarm, raise);
 }
 

@@ -198,7 +198,7 @@ enum err batch_lease_grant(struct batch *batch, int64_t id, int64_t ttl_seconds)
 enum err batch_lease_end(struct batch *batch, int64_t id);
 enum err batch_set_alarm(struct batch *batch, enum alarm alarm, bool raise);
 /* As a client does it: nothing is written where there is none to clear. */
-enum err batch_change_alarm(struct batch *batch, enum alarm alarm, bool raise, bool *ret_changed);
+enum err batch_change_alarm(struct batch *batch, struct op *op);
 enum err batch_alarm_refuses(const struct batch *batch, const struct op *op);
 /* Before the guard's record is written, or a write of it is taken back. */
 void batch_guarded(struct batch *batch);

@@ -44,9 +44,8 @@ static enum err run(struct batch *batch, struct op *op)
 		batch->settles |= deferred_has_grant(batch->store->light, op->in.lease_revoke.id);
 		return batch_expire_if_due(batch, op->in.lease_revoke.id);
 	case OP_ALARM_SET:
-		return batch_change_alarm(batch, op->in.alarm, true, &op->out.alarm_changed);
 	case OP_ALARM_CLEAR:
-		return batch_change_alarm(batch, op->in.alarm, false, &op->out.alarm_changed);
+		return batch_change_alarm(batch, op);
 	case OP_APPLY: {
 		size_t changes = batch->change_count;
 		size_t lease_steps = batch->leases.count;

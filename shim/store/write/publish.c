@@ -67,8 +67,11 @@ void writer_publish(struct writer *writer)
 		client_wait_log(store);
 	atomic_fetch_or(&store->alarms, batch->alarms_raised);
 	atomic_fetch_and(&store->alarms, ~batch->alarms_cleared);
-	if (batch->alarms_cleared & 1u << ALARM_NOSPACE)
+	if (batch->alarms_cleared & 1u << ALARM_NOSPACE) {
 		atomic_store(&store->obstacle.is_disk_full, false);
+		atomic_store(&store->quota.refused_bytes, 0);
+		atomic_store(&store->quota.is_alarm_manual, false);
+	}
 	store->live_sum = batch->live_sum;
 	if (batch->change_count)
 		store->newest_row = batch->changes[batch->change_count - 1].row;

@@ -168,6 +168,8 @@ static void do_sweep(struct writer *writer)
 	    now_ns(writer) < writer->sweep_from_ns)
 		return;
 	e = is_held(writer) ? ERR_HELD : sweeper_step(&writer->sweeper, &worked);
+	if (!e && worked && !writer->sweeper.active) /* the pass has ended */
+		e = usage_measure(&writer->usage);
 	if (e && !err_is_passing(e)) {
 		obstacle_stop(writer->store, FAILED_WRITE, e);
 		return;
@@ -202,6 +204,8 @@ static int64_t wait_ns(struct writer *writer)
 	}
 	if (may_sweep(writer) && writer->sweep_from_ns < next)
 		next = writer->sweep_from_ns;
+	if (reclaimer_due_ns(&writer->reclaimer) < next)
+		next = reclaimer_due_ns(&writer->reclaimer);
 	if (light_due(writer) < next)
 		next = light_due(writer);
 	if (atomic_load(&store->obstacle.is_disk_full) && store->obstacle.space_check_ns < next)
@@ -272,6 +276,7 @@ static void turn(struct writer *writer)
 		return;
 	}
 	do_sweep(writer);
+	reclaimer_turn(&writer->reclaimer);
 	tell_answered(writer);
 	fold_wal(writer);
 	if (atomic_load(&writer->store->stopped))
@@ -352,6 +357,7 @@ enum err writer_new(struct store *store, struct conn *conn, int64_t swept,
 		.store = store, .conn = &writer->conn, .checkpoint = &writer->checkpoint};
 	batch_init(&writer->batch, store, &writer->conn);
 	sweeper_init(&writer->sweeper, store, &writer->conn, swept);
+	reclaimer_init(&writer->reclaimer, store, &writer->sweeper);
 	*ret_writer = writer;
 	return ERR_OK;
 }

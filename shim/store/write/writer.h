@@ -15,6 +15,7 @@
 #include "shim/store/write/batch_size.h"
 #include "shim/store/write/commit.h"
 #include "shim/store/write/compact.h"
+#include "shim/store/write/reclaim.h"
 #include "shim/store/write/usage.h"
 
 struct writer {
@@ -25,6 +26,7 @@ struct writer {
 	struct commit commit;
 	struct batch_size sizing;
 	struct sweeper sweeper;
+	struct reclaimer reclaimer;
 	struct op_answers answers;
 	struct disk_usage usage;
 	pthread_t thread;

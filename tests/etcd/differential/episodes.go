@@ -199,6 +199,8 @@ func (g *generator) quota() {
 	if !g.restarts || g.alarms > 0 || g.r.compactions > 0 && g.r.compact == 0 {
 		return
 	}
+	// With this key, the store counts as one of Kubernetes, whose alarm kedge clears by itself.
+	g.unary(&pb.DeleteRangeRequest{Key: []byte("compact_rev_key")})
 	g.push(&op{Kind: opRestart, Signal: "TERM", Flags: append(append([]string(nil), g.flags...), "--quota-backend-bytes=1")})
 	for range 6 + g.n(20) {
 		switch g.n(8) {

@@ -116,6 +116,16 @@ static void expect_troubles(const struct health *health, const char *wanted)
 		expect_troubles(&ill, wanted);                                                     \
 	} while (0)
 
+static void test_free_pages_do_not_count_against_the_quota(void **state)
+{
+	struct health compacted = well;
+
+	(void)state;
+	compacted.database_bytes = 100;
+	compacted.quota_used_bytes = 70;
+	expect_troubles(&compacted, "");
+}
+
 static void test_troubles_are_named_as_their_alerts(void **state)
 {
 	(void)state;
@@ -123,6 +133,7 @@ static void test_troubles_are_named_as_their_alerts(void **state)
 	EXPECT_WITH(disk_free_bytes, 9, "KedgeDiskAlmostFull ");
 	EXPECT_WITH(disk_free_bytes, 10, "");
 	EXPECT_WITH(database_bytes, 85, "KedgeDatabaseAlmostFull ");
+	EXPECT_WITH(quota_used_bytes, 85, "KedgeDatabaseAlmostFull ");
 	EXPECT_WITH(quota_bytes, 0, "");
 	EXPECT_WITH(nospace_alarm, 1, "KedgeDatabaseFull ");
 	EXPECT_WITH(corrupt_alarm, 1, "KedgeDataDamaged ");
@@ -238,6 +249,7 @@ int main(void)
 		cmocka_unit_test(test_problems_are_sorted_by_severity_and_keep_their_order),
 		cmocka_unit_test(test_figures_are_for_people),
 		cmocka_unit_test(test_a_gap_in_a_line_is_marked),
+		cmocka_unit_test(test_free_pages_do_not_count_against_the_quota),
 		cmocka_unit_test(test_troubles_are_named_as_their_alerts),
 		cmocka_unit_test(test_the_slowest_of_an_hour_are_kept),
 		cmocka_unit_test(test_a_request_is_known_by_its_key_and_never_by_a_value),
