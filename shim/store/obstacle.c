@@ -70,7 +70,7 @@ static bool has_reached_quota(const struct store *store)
 
 static const char *quota_remedy(const struct store *store)
 {
-	if (!store_is_reclaiming(store))
+	if (!quota_is_reclaiming(store))
 		return "run etcdctl compact REVISION and etcdctl defrag, or raise "
 		       "quota-backend-bytes; then run etcdctl alarm disarm";
 	if (store->config.quota.keeps_history)
@@ -113,10 +113,10 @@ static void say_no_space(const struct store *store, struct store_obstacle *obsta
 		    "the disk is almost full: the remaining %lld MiB are reserved for deletes and "
 		    "compaction",
 		    free_mib(store));
-	else if (store_is_reclaiming(store) && quota_has_margin(store))
+	else if (quota_is_reclaiming(store) && quota_has_margin(store))
 		say(obstacle, "alarm", "wait a few seconds; writes resume automatically",
 		    "the database has room again, and kedge is about to clear the NOSPACE alarm");
-	else if (store_is_reclaiming(store) || has_reached_quota(store))
+	else if (quota_is_reclaiming(store) || has_reached_quota(store))
 		say(obstacle, "quota", quota_remedy(store),
 		    "the database has reached its quota of %lld MiB",
 		    (long long)(store->quota_bytes / MIB));

@@ -65,12 +65,15 @@ bool quota_has_margin(const struct store *store)
 				       atomic_load(&store->quota.refused_bytes));
 }
 
-bool quota_has_reached_goal(const struct store *store)
+bool store_is_short_of_quota(const struct store *store)
 {
-	return has_free(store, store->quota_bytes / GOAL_SHARE);
+	int64_t free_bytes = store->quota_bytes - atomic_load(&store->in_use_bytes);
+
+	return store->quota_bytes > 0 && free_bytes <= store->quota_bytes / GOAL_SHARE &&
+	       quota_is_managed(store);
 }
 
-bool store_is_reclaiming(const struct store *store)
+bool quota_is_reclaiming(const struct store *store)
 {
 	return store_stored_alarms(store) == 1u << ALARM_NOSPACE &&
 	       !atomic_load(&store->quota.is_alarm_manual) && quota_is_managed(store);

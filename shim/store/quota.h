@@ -33,9 +33,9 @@ enum err store_room_check(struct store *store);
 /* Whether the disk has more than its reserve left. */
 bool store_has_room(const struct store *store);
 
-/* Whether a managed store has an alarm that it will clear once it has room.  Meanwhile, nobody
- * should hold compacted rows for an absent peer. */
-bool store_is_reclaiming(const struct store *store);
+/* Whether a managed store has less than a quarter of its quota free.  A compaction for the quota
+ * continues until this is false, and nobody should hold compacted rows for a peer meanwhile. */
+bool store_is_short_of_quota(const struct store *store);
 
 /* --- for the store ---------------------------------------------------------------------------- */
 
@@ -51,7 +51,7 @@ int64_t quota_used_bytes(const struct store *store);
 /* Whether a managed store has room for the refused write and a margin, so that the alarm would not
  * return with the next few writes. */
 bool quota_has_margin(const struct store *store);
-/* Whether a managed store has freed enough to keep the rest of its history. */
-bool quota_has_reached_goal(const struct store *store);
+/* Whether a managed store has an alarm that it will clear once it has room. */
+bool quota_is_reclaiming(const struct store *store);
 
 #endif

@@ -211,7 +211,7 @@ enum err leader_ship(struct replication *stream, const struct store_group *group
 void leader_keep_rows(struct replication *stream)
 {
 	/* A full copy for an absent peer costs less than a store that refuses writes. */
-	int64_t kept_revisions = store_is_reclaiming(stream->store) ? 0 : KEPT_REVISIONS;
+	int64_t kept_revisions = store_is_short_of_quota(stream->store) ? 0 : KEPT_REVISIONS;
 	int64_t least = stream->answered - kept_revisions;
 
 	pair_assert(stream->waits || !stream->is_caught_up);

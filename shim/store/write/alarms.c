@@ -21,7 +21,7 @@ enum err batch_set_alarm(struct batch *batch, enum alarm alarm, bool raise)
  * store has room, because the next write would raise the alarm again. */
 static bool must_stay(const struct store *store, const struct op *op)
 {
-	return op->in.alarm == ALARM_NOSPACE && !op->asker && store_is_reclaiming(store) &&
+	return op->in.alarm == ALARM_NOSPACE && !op->asker && quota_is_reclaiming(store) &&
 	       !quota_has_margin(store);
 }
 

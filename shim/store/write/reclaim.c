@@ -98,7 +98,7 @@ static void step(struct reclaimer *reclaimer)
 	bool may_compact = !is_held && !store->config.quota.keeps_history;
 	bool has_history = oldest_revision(store) < reclaimer->alarm_head;
 
-	if (quota_has_reached_goal(store) ||
+	if (!store_is_short_of_quota(store) ||
 	    (!(may_compact && has_history) && quota_has_margin(store))) {
 		clear_alarm(reclaimer);
 	} else if (is_held) {
@@ -144,7 +144,7 @@ void reclaimer_turn(struct reclaimer *reclaimer)
 	int64_t now = now_ns(reclaimer);
 
 	age_history(reclaimer, now);
-	if (!store_is_reclaiming(store) || !can_write(store)) {
+	if (!quota_is_reclaiming(store) || !can_write(store)) {
 		reclaimer->alarm_head = reclaimer->retry_ns = 0;
 		reclaimer->is_exhausted = false;
 		return;

@@ -123,6 +123,8 @@ def pair(site, event):
     fill(a)
     if event == "failover":
         a.kill()
+        b.becomes("leads alone")
+        fill(b)  # The alarm may not have been replicated.
     recovers(b if event == "failover" else a, ledger)
     for member in a, b:
         if not member.is_running():
@@ -131,6 +133,16 @@ def pair(site, event):
         ledger.check(member)
         eventually("the member has room", lambda: metric(member, "kedge_quota_used_bytes") < 0.85 * QUOTA_BYTES)
     becomes_healthy(a, b)
+
+
+def follower(site):
+    """A follower keeps compacted rows in case that it must lead, but not beyond its quota."""
+    a, b = create_pair(site)
+    for _ in range(8):
+        for _ in range(10):
+            require("the leader accepts writes", accepts(a, PREFIX + "large", 100000))
+        a.call("kv/compaction", revision=a.revision(), physical=True)
+    eventually("the follower has room", lambda: metric(b, "kedge_quota_used_bytes") < 0.85 * QUOTA_BYTES)
 
 
 def full_pair(site):
@@ -145,7 +157,7 @@ def full_pair(site):
 
 
 SCENARIOS = """kubernetes:new chosen_retention offline_site:down offline_site:paused hub_with_absent_site pair:together
-pair:alone pair:failover full_pair""".split()
+pair:alone pair:failover follower full_pair""".split()
 
 if __name__ == "__main__":
     old = ["kubernetes:old"] if os.environ.get("OLD_KEDGE") else []
