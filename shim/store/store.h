@@ -21,6 +21,7 @@
 #include "shim/store/event.h"
 #include "shim/store/group.h"
 #include "shim/store/listener.h"
+#include "shim/store/quota.h"
 
 #define STORE_DB_NAME "kedge.db" /* inside the data folder */
 #define STORE_LOCK_NAME "kedge.lock"
@@ -56,6 +57,7 @@ struct store_config {
 	const char *refuses_new; /* a store that is not there is not made, and that is why */
 	bool recovers_rows;	 /* a hub can supply lost rows, so a suspected loss costs little */
 	const struct clock *clock;
+	struct quota_policy quota;
 	struct store_listener listener;
 	struct store_stamp stamp; /* zeroed where sync is off */
 	struct store_consent consent;
@@ -91,15 +93,6 @@ void store_close(struct store *store);
 enum err store_submit(struct store *store, struct op *op);
 /* A chain of ops, by their nodes, with one wake-up; all or none, as above. */
 enum err store_submit_chain(struct store *store, struct inbox_chain *ops);
-
-/* etcd's check before Put, Txn and LeaseGrant: file size + cost >= quota raises the alarm and
- * answers NO_SPACE.  So does a disk of which only the reserve is left (room.h), whatever the quota.
- * cost_bytes: 256 + key + value for a put, 64 for a grant, the dearer branch of a transaction. */
-enum err store_quota_check(struct store *store, int64_t cost_bytes);
-/* The same for what comes from other sites; it may take half of the reserve. */
-enum err store_room_check(struct store *store);
-/* Whether the disk has more than its reserve left. */
-bool store_has_room(const struct store *store);
 
 /* Who may write what.  One state record says it (sync.h), and somebody above the store understands
  * it: he is asked on the writer before each op that has an asker.  An error is the op's answer. */
@@ -238,6 +231,7 @@ struct store_stats {
 	int64_t file_bytes;   /* the database's pages; its WAL (at most some 16 MiB) not counted */
 	int64_t in_use_bytes; /* <= file_bytes: without free pages */
 	int64_t quota_bytes;  /* as reported by Status */
+	int64_t used_bytes;   /* what counts against the quota: one of the two sizes (quota.h) */
 	int64_t key_count;    /* live keys */
 	int64_t lease_count;
 	uint64_t value_cache_bytes;
