@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/peer/reconnects.h"
 
-#include "sync/engine/internal.h"
+#include "sync/engine/resync/asking.h"
 
 #include <assert.h>
 
@@ -56,6 +56,15 @@ static void adapt_first_batch(const struct engine_peer *peer, struct reconnects 
 		memory->halvings += memory->halvings < HALVINGS_MAX;
 }
 
+int64_t reconnects_unanswered_ms(const struct engine_peer *peer)
+{
+	const struct engine *engine = peer->engine;
+
+	if (!ask_is_for(engine, peer) || engine->asking->answer)
+		return 0;
+	return engine->reconnects.unanswered_ms + engine_now(engine) - engine->asking->moved_ms;
+}
+
 void reconnects_end(struct engine_peer *peer)
 {
 	struct reconnects *memory = &peer->engine->reconnects;
@@ -63,6 +72,7 @@ void reconnects_end(struct engine_peer *peer)
 	if (!peer->is_ready || !engine_is_ready(peer->engine))
 		return;
 	adapt_first_batch(peer, memory);
+	memory->unanswered_ms = reconnects_unanswered_ms(peer);
 	for (int group = 0; group < GROUPS; group++) {
 		unsigned count = fruitless(peer, group);
 

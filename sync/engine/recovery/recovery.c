@@ -7,8 +7,8 @@
 #include "sync/engine/recovery/encrypted_guard.h"
 #include "sync/engine/recovery/lost_owner.h"
 #include "sync/engine/recovery/lost_writes.h"
-#include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/cover.h"
+#include "sync/engine/resync/stage.h"
 #include "sync/merge/behind.h"
 
 #include <sys/param.h>
@@ -159,15 +159,13 @@ void recovery_note_compared(struct engine *engine, enum group group, const struc
 		engine_notice(engine, NOTICE_OWNERS_BACK, NULL, bytes_of(NULL, 0), "");
 	}
 	note_compared(&engine->recovery, group, theirs);
+	engine->reconnects.unanswered_ms = 0;
 }
 
 bool recovery_is_deadlocked(const struct engine_peer *peer)
 {
-	const struct engine *engine = peer->engine;
-
-	return peer->is_hub && engine->recovery.groups && ask_is_for(engine, peer) &&
-	       !engine->asking->answer &&
-	       engine_now(engine) - engine->asking->moved_ms > DEADLOCK_MS;
+	return peer->is_hub && peer->engine->recovery.groups &&
+	       reconnects_unanswered_ms(peer) > DEADLOCK_MS;
 }
 
 /* --- the end ---------------------------------------------------------------------------------- */
