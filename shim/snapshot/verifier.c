@@ -231,12 +231,26 @@ static void read_pages(struct verifier *verifier, uint64_t request, int64_t now_
 	verifier->last_revision = store_settled(verifier->store);
 }
 
+/* Moves the scan to the file that a defragmentation has written. */
+static void follow_database(struct verifier *verifier)
+{
+	const struct store *store = verifier->store;
+	struct page_scan scan;
+
+	if (place_is_file(&store->place, verifier->scan.cached_fd) ||
+	    !place_holds(&store->place, store->db_path) || page_scan_open(store->db_path, &scan))
+		return;
+	page_scan_close(&verifier->scan);
+	verifier->scan = scan;
+}
+
 static void tick(struct ticker *ticker)
 {
 	struct verifier *verifier = container_of(ticker, struct verifier, ticker);
 	int64_t now_ns = clock_now_ns(&clock_system);
 	uint64_t request;
 
+	follow_database(verifier);
 	pthread_mutex_lock(&verifier->lock);
 	request = verifier->requested;
 	verifier->is_check_wanted |= verifier->damage_faults != fault_count(ERR_DAMAGED) ||

@@ -43,7 +43,7 @@ static enum err read_leases(struct conn *conn, struct replica_state *replica)
 		replica->leases[replica->lease_count++] = (struct group_lease){
 			sqlite3_column_int64(stmt, 0), sqlite3_column_int64(stmt, 1)};
 	}
-	sqlite3_reset(stmt);
+	conn_done(conn, stmt);
 	return e;
 }
 
@@ -169,7 +169,7 @@ enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, re
 		bytes += row.key.size + row.value.size + row.meta.size;
 		e = fn(context, &row);
 	}
-	sqlite3_reset(stmt);
+	conn_done(conn, stmt);
 	if (!found)
 		*next = INT64_MAX;
 	return e;

@@ -160,6 +160,8 @@ struct log_hold;
 
 enum err store_hold_open(struct store *store, struct log_hold **ret_hold);
 void store_hold_move(struct log_hold *hold, int64_t revision);
+/* Like store_hold_move(), but a defragmentation may remove the compacted rows anyway. */
+void store_hold_prefer(struct log_hold *hold, int64_t revision);
 void store_hold_close(struct log_hold *hold);
 
 /* --- all keys at one moment ------------------------------------------------------------------- */

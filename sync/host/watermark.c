@@ -2,8 +2,10 @@
 #include "sync/host/watermark.h"
 
 #include "shim/base/replace_file.h"
+#include "shim/store/files/file_identity.h"
 #include "sync/enrol/file.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -133,20 +135,13 @@ enum err watermark_forget(struct watermark_file *file)
 enum err watermark_disk(const char *database, uint8_t ret_disk[WATERMARK_DISK_BYTES],
 			size_t *ret_size)
 {
-	struct statx is;
-	uint64_t number;
-	int64_t birth[2] = {0};
+	struct file_identity identity;
 
-	if (statx(AT_FDCWD, database, 0, STATX_INO | STATX_BTIME, &is))
+	static_assert(sizeof(identity) <= WATERMARK_DISK_BYTES, "a watermark holds the identity");
+	if (!file_identity_of(database, &identity))
 		return fault(ERR_STORAGE, "cannot stat %s: %s", database, strerror(errno));
-	number = is.stx_ino;
-	if (is.stx_mask & STATX_BTIME) {
-		birth[0] = is.stx_btime.tv_sec;
-		birth[1] = is.stx_btime.tv_nsec;
-	}
-	memcpy(ret_disk, &number, sizeof(number));
-	memcpy(ret_disk + sizeof(number), birth, sizeof(birth));
-	*ret_size = sizeof(number) + sizeof(birth);
+	memcpy(ret_disk, &identity, sizeof(identity));
+	*ret_size = sizeof(identity);
 	return ERR_OK;
 }
 

@@ -44,8 +44,7 @@ enum err watermark_forget(struct watermark_file *file);
 enum err watermark_change(const char *data_dir, const char *name,
 			  enum err (*fn)(struct watermark_file *file));
 
-/* What differs when the database is copied: number and time of birth of its file.  The device's
- * number is not in it, for that may change with each boot. */
+/* The bytes that differ when the database is copied (shim/store/files/file_identity.h). */
 enum err watermark_disk(const char *database, uint8_t ret_disk[WATERMARK_DISK_BYTES],
 			size_t *ret_size);
 

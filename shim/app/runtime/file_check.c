@@ -7,6 +7,7 @@
 #include "shim/net/cert_dir.h"
 #include "shim/pair/state.h"
 #include "shim/store/files/data_files.h"
+#include "shim/store/store.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -105,6 +106,18 @@ static struct file_fault fault_of(const struct data_file *rule, const char *stat
 	return (struct file_fault){rule->name, state, remedy, IN_DATA_DIR};
 }
 
+/* The file that a defragmentation has written counts as the one that it replaces. */
+static void follow_defragmentation(const char *path, ino_t inode, struct checked_file *file)
+{
+	struct file_identity identity;
+
+	if (file_identity_of(path, &identity) &&
+	    (inode == file->inode || !memcmp(&identity, &file->identity, sizeof(identity)))) {
+		file->inode = inode;
+		file->identity = identity;
+	}
+}
+
 /* The result has no state if the file is in order.  A file that has existed must not disappear. */
 static struct file_fault examine(const char *directory, const struct data_file *rule,
 				 struct checked_file *file)
@@ -127,6 +140,8 @@ static struct file_fault examine(const char *directory, const struct data_file *
 	if (!file->was_seen)
 		*file = (struct checked_file){
 			.was_seen = true, .device = status.st_dev, .inode = status.st_ino};
+	if (!strcmp(rule->name, STORE_DB_NAME))
+		follow_defragmentation(path, status.st_ino, file);
 	if (rule->flags & FILE_OPEN &&
 	    (status.st_dev != file->device || status.st_ino != file->inode))
 		return fault_of(rule, "is not the file that the server has open", rule->if_missing);

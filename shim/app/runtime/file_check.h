@@ -9,6 +9,8 @@
 #ifndef SHIM_APP_RUNTIME_FILE_CHECK_H
 #define SHIM_APP_RUNTIME_FILE_CHECK_H
 
+#include "shim/store/files/file_identity.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
@@ -37,6 +39,7 @@ struct file_check {
 		bool was_faulty; /* a fault is reported at the second check that finds it */
 		dev_t device;
 		ino_t inode;
+		struct file_identity identity; /* only of the database */
 	} files[CHECKED_FILES];
 	size_t next; /* the entry for the next file of the current run */
 };

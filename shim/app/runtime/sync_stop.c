@@ -22,7 +22,7 @@ static void hold_log(const struct program *program)
 	bool holds = store_settled(program->store) - swept <= LOG_HOLD_REVISIONS_MAX &&
 		     engine_may_hold_log(program->store);
 
-	store_hold_move(program->unsent_rows, holds ? swept : INT64_MAX);
+	store_hold_prefer(program->unsent_rows, holds ? swept : INT64_MAX);
 }
 
 /* A member without sync would keep its watermarks in an unfenced promotion, and later send its

@@ -109,25 +109,18 @@ static int should_stop(void *is_cancelled)
 /* Unlike a snapshot, this copy has the whole history, and placeholders do not make it fail. */
 static enum err copy_database(const char *data_dir, const char *to, atomic_bool *is_cancelled)
 {
-	char from[PATH_MAX], *sql = NULL;
+	char from[PATH_MAX];
 	struct conn conn = {0};
 	enum err e = repair_files_have_room(data_dir, 0) ? part_create(to) : ERR_NO_SPACE;
 
 	if (!e)
 		e = conn_open(&conn, path_of(from, data_dir, STORE_DB_NAME, ""), CONN_READ, false);
-	if (!e && !(sql = sqlite3_mprintf("PRAGMA query_only=OFF; VACUUM INTO %Q", to)))
-		e = fault(ERR_NOMEM, "a statement");
+	if (!e)
+		e = conn_exec(&conn, "PRAGMA query_only=OFF");
 	if (!e) {
-		int code;
-
 		sqlite3_progress_handler(conn.db, CANCEL_CHECK_STEPS, should_stop, is_cancelled);
-		code = sqlite3_exec(conn.db, sql, NULL, NULL, NULL);
-		if (code == SQLITE_INTERRUPT)
-			e = ERR_STOPPED;
-		else if (code != SQLITE_OK)
-			e = conn_error(&conn, code, "copying the database for the other member");
+		e = conn_copy_into(&conn, to);
 	}
-	sqlite3_free(sql);
 	conn_close(&conn);
 	return e;
 }

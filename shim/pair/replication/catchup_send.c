@@ -409,10 +409,9 @@ static void *catchup_main(void *context)
 	if (!e && catchup->is_copy)
 		stream->kept = catchup->moment.numbers.head; /* the peer continues from there */
 	/* An old row that cannot be read fails every attempt until a compaction may remove it. */
-	if (e == ERR_DAMAGED) {
+	if (e == ERR_DAMAGED)
 		stream->kept = catchup->moment.numbers.head;
-		store_hold_move(stream->hold, stream->kept);
-	}
+	store_hold_prefer(stream->hold, stream->kept);
 	pthread_mutex_unlock(&stream->lock);
 	if (e && e != ERR_STOPPED) {
 		log_warn("pair: cannot send the missing data to the other member, which will retry",

@@ -430,7 +430,7 @@ enum err replication_open(struct replication *stream, struct store *store,
 	stream->loop = loop;
 	stream->disk_head = stream->answered = stream->shown = store_head(store);
 	stream->kept = stream->common;
-	store_hold_move(stream->hold, store_swept(store));
+	store_hold_prefer(stream->hold, store_swept(store));
 	store_follow(store);
 	return ERR_OK;
 }

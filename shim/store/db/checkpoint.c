@@ -3,6 +3,7 @@
 
 #include "shim/base/clock.h"
 #include "shim/base/log.h"
+#include "shim/store/vfs/pages.h"
 
 #define WAIT_FROM 4	   /* readers are waited for from this part of the bound on */
 #define RESTART_WAIT_MS 50 /* for readers in the middle of a slice; ours take a few ms */
@@ -88,23 +89,19 @@ void checkpoint_init(struct checkpoint *checkpoint, struct conn *conn)
 		.fold_pages = WAL_FOLD_PAGES,
 		.pages_max = WAL_PAGES_MAX,
 	};
-	sqlite3_wal_hook(conn->db, on_commit, checkpoint);
-	sqlite3_busy_timeout(conn->db, WRITER_PATIENCE_MS);
+	checkpoint_attach(checkpoint);
 }
 
-bool checkpoint_empty_wal(struct checkpoint *checkpoint)
+void checkpoint_attach(struct checkpoint *checkpoint)
 {
-	bool is_empty;
-
-	sqlite3_busy_timeout(checkpoint->conn->db, 0);
-	is_empty = fold(checkpoint, SQLITE_CHECKPOINT_TRUNCATE);
+	sqlite3_wal_hook(checkpoint->conn->db, on_commit, checkpoint);
 	sqlite3_busy_timeout(checkpoint->conn->db, WRITER_PATIENCE_MS);
-	return is_empty;
 }
 
 enum err checkpoint_start(struct checkpoint *checkpoint, const char *db_path, bool no_fsync)
 {
-	enum err e = wal_index_watch_open(&checkpoint->conn->index_watch, db_path);
+	struct wal_index_watch *watch = &checkpoint->conn->index_watch;
+	enum err e = watch->is_open ? ERR_OK : wal_index_watch_open(watch, db_path);
 
 	return e ? e : fold_start(&checkpoint->beside, db_path, no_fsync);
 }
@@ -137,8 +134,7 @@ static bool is_alone(struct checkpoint *checkpoint)
 	return true;
 }
 
-/* For what only one connection can do at a time. */
-static void be_alone(struct checkpoint *checkpoint)
+void checkpoint_wait(struct checkpoint *checkpoint)
 {
 	if (checkpoint->is_folding)
 		fold_wait(&checkpoint->beside);
@@ -147,9 +143,39 @@ static void be_alone(struct checkpoint *checkpoint)
 
 void checkpoint_stop(struct checkpoint *checkpoint)
 {
-	be_alone(checkpoint);
+	checkpoint_wait(checkpoint);
 	fold_stop(&checkpoint->beside);
 	(void)may_fold(checkpoint); /* SQLite would checkpoint when the connection is closed. */
+}
+
+bool checkpoint_empty_wal(struct checkpoint *checkpoint)
+{
+	bool is_empty;
+
+	checkpoint_wait(checkpoint);
+	sqlite3_busy_timeout(checkpoint->conn->db, 0);
+	is_empty = fold(checkpoint, SQLITE_CHECKPOINT_TRUNCATE);
+	sqlite3_busy_timeout(checkpoint->conn->db, WRITER_PATIENCE_MS);
+	return is_empty;
+}
+
+enum err checkpoint_clear_wal(struct checkpoint *checkpoint)
+{
+	struct conn *conn = checkpoint->conn;
+	bool is_empty;
+	int code;
+
+	checkpoint_wait(checkpoint);
+	sqlite3_busy_timeout(conn->db, RESTART_WAIT_MS);
+	is_empty = fold(checkpoint, SQLITE_CHECKPOINT_TRUNCATE);
+	sqlite3_busy_timeout(conn->db, WRITER_PATIENCE_MS);
+	if (!is_empty)
+		return checkpoint->failed ? checkpoint->failed : ERR_AGAIN;
+	code = pages_sync_wal(conn->db);
+	if (code == SQLITE_OK)
+		return ERR_OK;
+	note_failure(checkpoint, conn_error(conn, code, "syncing the empty WAL"));
+	return checkpoint->failed;
 }
 
 void checkpoint_hurry(struct checkpoint *checkpoint, bool hurry)
@@ -168,7 +194,7 @@ static void fold_beside(struct checkpoint *checkpoint, int64_t rest)
 /* The WAL begins anew with the next commit, if nobody reads from it. */
 static void fold_rest(struct checkpoint *checkpoint)
 {
-	be_alone(checkpoint);
+	checkpoint_wait(checkpoint);
 	fold(checkpoint, SQLITE_CHECKPOINT_PASSIVE);
 	try_later(checkpoint);
 }
@@ -218,7 +244,7 @@ bool checkpoint_is_full(struct checkpoint *checkpoint)
 	if (now_ns < checkpoint->retry_ns)
 		return was_full;
 	checkpoint->retry_ns = now_ns + NS_PER_SECOND;
-	be_alone(checkpoint);
+	checkpoint_wait(checkpoint);
 	sqlite3_busy_timeout(checkpoint->conn->db, RESTART_WAIT_MS);
 	/* Each attempt on a full disk writes most of the pages again. */
 	if (!fold(checkpoint, SQLITE_CHECKPOINT_RESTART) && checkpoint->failed == ERR_NO_SPACE)
@@ -253,7 +279,7 @@ enum err checkpoint_vacuum(struct checkpoint *checkpoint, const char *data_dir)
 
 	if (!sql)
 		return fault(ERR_NOMEM, "a statement");
-	be_alone(checkpoint);
+	checkpoint_wait(checkpoint);
 	/* VACUUM keeps the copy in a temporary file beside the data, and what it writes in the WAL,
 	 * not in memory. */
 	e = may_fold(checkpoint) ? conn_exec(conn, sql) : ERR_STORAGE;
@@ -263,14 +289,8 @@ enum err checkpoint_vacuum(struct checkpoint *checkpoint, const char *data_dir)
 	restore = conn_exec(conn, "PRAGMA temp_store=MEMORY; PRAGMA cache_spill=OFF;");
 	if (!e)
 		e = restore;
-	/* Also one that found no room: what it wrote takes it from others. */
-	if (may_fold(checkpoint)) {
-		restore = conn_exec(conn, "PRAGMA wal_checkpoint(TRUNCATE)");
-		if (restore)
-			note_failure(checkpoint, restore);
-		if (!e)
-			e = restore;
-	}
+	/* Also after a failure, because the pages that are in the WAL take space from others. */
+	restore = checkpoint_clear_wal(checkpoint);
 	allow_more(checkpoint);
-	return e;
+	return e ? e : restore;
 }

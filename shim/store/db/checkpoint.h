@@ -45,9 +45,13 @@ struct checkpoint {
 };
 
 void checkpoint_init(struct checkpoint *checkpoint, struct conn *conn);
-/* From now on the WAL is folded beside the writes.  Until checkpoint_stop(). */
+/* Continues after the connection was reopened with an empty WAL. */
+void checkpoint_attach(struct checkpoint *checkpoint);
+/* Starts the thread for background checkpoints.  It may be started again after a stop. */
 enum err checkpoint_start(struct checkpoint *checkpoint, const char *db_path, bool no_fsync);
 void checkpoint_stop(struct checkpoint *checkpoint);
+/* Waits for the background checkpoint that is in progress. */
+void checkpoint_wait(struct checkpoint *checkpoint);
 /* After commits, when nobody waits for their answers: folds what is due.  What folds since the last
  * call came to: NO_SPACE, or a fault. */
 enum err checkpoint_turn(struct checkpoint *checkpoint);
@@ -57,11 +61,13 @@ void checkpoint_hurry(struct checkpoint *checkpoint, bool hurry);
 /* Whether the WAL has no room for a commit; tries to fold it, not more often than once a second. */
 bool checkpoint_is_full(struct checkpoint *checkpoint);
 /* Checkpoints the whole WAL and truncates it, without waiting for readers.  Returns whether that
- * succeeded.  Only for a writer without a checkpoint thread. */
+ * succeeded. */
 bool checkpoint_empty_wal(struct checkpoint *checkpoint);
+/* The same, but the truncation is durable.  Returns AGAIN if a reader prevents it. */
+enum err checkpoint_clear_wal(struct checkpoint *checkpoint);
 /* Whether a commit has written anything since this was asked. */
 bool checkpoint_has_grown(struct checkpoint *checkpoint);
-/* Writes all pages anew, by way of the WAL, and gives free ones back to the file system. */
+/* Rewrites the database through the WAL, and then does checkpoint_clear_wal(). */
 enum err checkpoint_vacuum(struct checkpoint *checkpoint, const char *data_dir);
 
 #endif

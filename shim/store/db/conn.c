@@ -21,6 +21,8 @@
 #define HOLD_PAUSE_MS 10
 #define QUEUED_VALUE_BYTES_MAX 4096 /* a larger one costs more than its statement */
 
+static_assert(STMT_COUNT <= 64, "conn.stmts_in_use has a bit for each statement");
+
 /* Of a write that failed in a COMMIT SQLite tells no more than that; its files know why. */
 static int write_errno(sqlite3 *db)
 {
@@ -125,18 +127,42 @@ void conn_configure_library(void)
 
 static enum err conn_use(struct conn *conn)
 {
+	if (conn->gate && !conn->is_inside)
+		conn_gate_enter(conn);
 	return conn->before_use ? conn->before_use(conn) : ERR_OK;
+}
+
+/* The writer may suspend the connection as soon as this has returned. */
+static void leave_if_idle(struct conn *conn)
+{
+	if (conn->is_inside && !conn->stmts_in_use && !conn_in_transaction(conn))
+		conn_gate_leave(conn);
+}
+
+static enum err run_text(struct conn *conn, const char *sql)
+{
+	int code = sqlite3_exec(conn->db, sql, NULL, NULL, NULL);
+
+	return code == SQLITE_OK ? ERR_OK : conn_error(conn, code, sql);
 }
 
 enum err conn_exec(struct conn *conn, const char *sql)
 {
 	enum err e = conn_use(conn);
-	int code;
 
-	if (e)
-		return e;
-	code = sqlite3_exec(conn->db, sql, NULL, NULL, NULL);
-	return code == SQLITE_OK ? ERR_OK : conn_error(conn, code, sql);
+	if (!e)
+		e = run_text(conn, sql);
+	leave_if_idle(conn);
+	return e;
+}
+
+enum err conn_copy_into(struct conn *conn, const char *path)
+{
+	char *sql = sqlite3_mprintf("VACUUM INTO %Q", path);
+	enum err e = sql ? conn_exec(conn, sql) : fault(ERR_NOMEM, "a statement");
+
+	sqlite3_free(sql);
+	return e;
 }
 
 static enum err set_pragmas(struct conn *conn, enum conn_mode mode, bool no_fsync)
@@ -224,10 +250,16 @@ enum err conn_reopen(struct conn *conn, const char *path, enum conn_mode mode, b
 	assert(!conn->db);
 	conn->db = opened.db;
 	conn->is_over_quota = opened.is_over_quota;
+	if (!e && conn->cache_size) {
+		char sql[64];
+
+		snprintf(sql, sizeof(sql), "PRAGMA cache_size=%lld", (long long)conn->cache_size);
+		(void)run_text(conn, sql); /* The connection works with any size. */
+	}
 	return e;
 }
 
-void conn_close(struct conn *conn)
+static void close_database(struct conn *conn)
 {
 	for (size_t i = 0; i < STMT_COUNT; i++) {
 		sqlite3_finalize(conn->stmt[i]);
@@ -240,6 +272,26 @@ void conn_close(struct conn *conn)
 	}
 	conn->db = NULL;
 	wal_index_watch_close(&conn->index_watch);
+}
+
+static int note_cache_size(void *context, int count, char **values, char **names)
+{
+	(void)count;
+	(void)names;
+	((struct conn *)context)->cache_size = values[0] ? strtoll(values[0], NULL, 10) : 0;
+	return 0;
+}
+
+void conn_suspend(struct conn *conn)
+{
+	if (conn->db)
+		sqlite3_exec(conn->db, "PRAGMA cache_size", note_cache_size, conn, NULL);
+	close_database(conn);
+}
+
+void conn_close(struct conn *conn)
+{
+	close_database(conn);
 	free(conn->scratch);
 	conn->scratch = NULL;
 	conn->scratch_bytes = 0;
@@ -247,7 +299,7 @@ void conn_close(struct conn *conn)
 	conn->queued = NULL;
 }
 
-sqlite3_stmt *conn_stmt(struct conn *conn, enum stmt id)
+static sqlite3_stmt *prepare(struct conn *conn, enum stmt id)
 {
 	sqlite3_stmt *stmt;
 	int code;
@@ -272,6 +324,28 @@ sqlite3_stmt *conn_stmt(struct conn *conn, enum stmt id)
 	return stmt;
 }
 
+sqlite3_stmt *conn_stmt(struct conn *conn, enum stmt id)
+{
+	sqlite3_stmt *stmt = prepare(conn, id);
+
+	if (stmt && conn->gate)
+		conn->stmts_in_use |= UINT64_C(1) << id;
+	leave_if_idle(conn);
+	return stmt;
+}
+
+void conn_done(struct conn *conn, sqlite3_stmt *stmt)
+{
+	sqlite3_reset(stmt);
+	for (uint64_t rest = conn->stmts_in_use; rest; rest &= rest - 1) {
+		int id = __builtin_ctzll(rest);
+
+		if (conn->stmt[id] == stmt)
+			conn->stmts_in_use &= ~(UINT64_C(1) << id);
+	}
+	leave_if_idle(conn);
+}
+
 enum err conn_step(struct conn *conn, sqlite3_stmt *stmt, bool *ret_row)
 {
 	int code = sqlite3_step(stmt);
@@ -290,7 +364,7 @@ enum err conn_run(struct conn *conn, sqlite3_stmt *stmt)
 	if (!stmt)
 		return conn->unprepared;
 	e = conn_step(conn, stmt, &row);
-	sqlite3_reset(stmt);
+	conn_done(conn, stmt);
 	return e;
 }
 
@@ -298,6 +372,8 @@ enum err conn_do(struct conn *conn, enum stmt id)
 {
 	enum err e = id == STMT_BEGIN ? wal_index_watch_check(&conn->index_watch) : ERR_OK;
 
+	if (id == STMT_COMMIT || id == STMT_ROLLBACK)
+		conn->stmts_in_use = 0;
 	if (!e)
 		e = conn_run(conn, conn_stmt(conn, id));
 	/* A read transaction that stayed open would hide newer rows, and keep the WAL growing. */
@@ -329,12 +405,14 @@ enum err conn_number(struct conn *conn, sqlite3_stmt *stmt, int64_t missing, int
 	e = conn_step(conn, stmt, &row);
 	if (!e)
 		*ret_number = row ? sqlite3_column_int64(stmt, 0) : missing;
-	sqlite3_reset(stmt);
+	conn_done(conn, stmt);
 	return e;
 }
 
 bool conn_in_transaction(const struct conn *conn)
 {
+	if (conn->gate && !conn->is_inside) /* The writer may be closing the database. */
+		return false;
 	return conn->db && !sqlite3_get_autocommit(conn->db);
 }
 

@@ -12,6 +12,7 @@
 #include "shim/base/bytes.h"
 #include "shim/base/err.h"
 #include "shim/base/limits.h"
+#include "shim/store/db/conn_gate.h"
 #include "shim/store/db/row_format.h"
 #include "shim/store/db/sql.h"
 #include "shim/store/db/wal_index_watch.h"
@@ -44,6 +45,12 @@ struct conn {
 	enum err (*before_use)(struct conn *conn);
 	/* Open only for the writer of a server.  Checked before each write transaction. */
 	struct wal_index_watch index_watch;
+	int64_t cache_size; /* SQLite's setting, kept while suspended; 0: the default */
+	/* Only the readers of a server have a gate (conn_gate.h). */
+	struct conn_gate *gate;
+	struct list gate_node; /* guarded by the gate's lock */
+	bool is_inside;
+	uint64_t stmts_in_use; /* a bit for each statement between conn_stmt() and conn_done() */
 };
 
 #define BUSY_TIMEOUT_MS 10000	/* only a WAL recovery or a foreign sqlite3 shell makes us wait */
@@ -62,10 +69,15 @@ const char *conn_library_problem(void);
 enum err conn_open(struct conn *conn, const char *path, enum conn_mode mode, bool no_fsync);
 /* Closes the database.  The fields that the owner has set stay, for conn_reopen(). */
 void conn_close(struct conn *conn);
+/* Closes only what SQLite has open.  conn_reopen() restores the size of the page cache. */
+void conn_suspend(struct conn *conn);
 enum err conn_reopen(struct conn *conn, const char *path, enum conn_mode mode, bool no_fsync);
 
 /* The prepared statement, reset and without bindings; NULL after a fault, which is logged. */
 sqlite3_stmt *conn_stmt(struct conn *conn, enum stmt id);
+/* Resets a statement, which may be NULL, after its last use.  Until then, or until its transaction
+ * ends, a reader of a server delays each defragmentation. */
+void conn_done(struct conn *conn, sqlite3_stmt *stmt);
 /* Steps a statement that gives no rows and resets it. */
 enum err conn_run(struct conn *conn, sqlite3_stmt *stmt);
 /* The two above for a statement without parameters. */
@@ -73,12 +85,14 @@ enum err conn_do(struct conn *conn, enum stmt id);
 /* Commits a write transaction.  An error for which err_is_passing() holds guarantees that the
  * transaction is absent, also after a crash. */
 enum err conn_commit(struct conn *conn);
-/* Steps; ret_row tells whether a row is there.  The caller resets. */
+/* Steps; ret_row tells whether a row is there.  The caller calls conn_done(). */
 enum err conn_step(struct conn *conn, sqlite3_stmt *stmt, bool *ret_row);
 /* One number from a statement of one row; `missing` when there is no row. */
 enum err conn_number(struct conn *conn, sqlite3_stmt *stmt, int64_t missing, int64_t *ret_number);
 /* Text that runs once: pragmas, VACUUM. */
 enum err conn_exec(struct conn *conn, const char *sql);
+/* Copies the database, without its free space, to a file that is empty.  The caller syncs it. */
+enum err conn_copy_into(struct conn *conn, const char *path);
 bool conn_in_transaction(const struct conn *conn);
 
 enum err conn_setting_get(struct conn *conn, const char *name, int64_t missing, int64_t *ret_value);

@@ -86,7 +86,7 @@ void fold_stop(struct fold *fold)
 	pthread_mutex_destroy(&fold->lock);
 	pthread_cond_destroy(&fold->changed);
 	conn_close(&fold->conn);
-	*fold = (struct fold){0};
+	*fold = (struct fold){.pulse = fold->pulse};
 }
 
 void fold_begin(struct fold *fold)

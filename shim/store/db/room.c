@@ -85,7 +85,7 @@ void room_words(const char *path, char *text, size_t text_bytes)
 enum err room_for_copies(const struct store *store, int count)
 {
 	int64_t needed = count * atomic_load(&store->in_use_bytes);
-	int64_t left = disk_space_of(store->data_dir).free_bytes;
+	int64_t left = disk_space_of(store->db_path).free_bytes;
 
 	if (needed <= left)
 		return ERR_OK;

@@ -109,7 +109,7 @@ enum err conn_row_at(struct conn *conn, int64_t number, bool with_value, struct 
 		e = conn_row_read(conn, stmt, with_value, &row);
 	if (!e && !copy_row(arena, &row, &copy))
 		e = fault(ERR_NOMEM, "a row of %zu bytes", row.value.size + row.meta.size);
-	sqlite3_reset(stmt);
+	conn_done(conn, stmt);
 	if (!e)
 		*ret_row = copy;
 	return e;
@@ -160,7 +160,8 @@ enum err stored_value_open(struct conn *conn, int64_t row, struct bytes *ret_sto
 
 void stored_value_close(struct conn *conn)
 {
-	sqlite3_reset(conn->stmt[STMT_VALUE_AT]);
+	if (!conn->gate || conn->is_inside) /* Otherwise the statement was never handed out. */
+		conn_done(conn, conn->stmt[STMT_VALUE_AT]);
 }
 
 static enum err stored_value(struct conn *conn, int64_t row, size_t value_bytes, uint8_t *room)

@@ -154,7 +154,7 @@ static enum err hash_numbers(struct conn *conn, enum stmt id, int columns, uint3
 		for (int column = 0; column < columns; column++)
 			*hash = walk_hash_number(*hash, sqlite3_column_int64(stmt, column));
 	}
-	sqlite3_reset(stmt);
+	conn_done(conn, stmt);
 	return e;
 }
 

@@ -149,7 +149,7 @@ static enum err gather(struct history *history, int64_t *ret_next)
 	sqlite3_bind_int64(stmt, 1, ROW_OF(history->op->from, 0));
 	sqlite3_bind_int64(stmt, 2, ROW_OF(history->op->to, REV_SUB_MAX));
 	e = scan(history, stmt, ret_next);
-	sqlite3_reset(stmt);
+	conn_done(&history->reader->conn, stmt);
 	return e;
 }
 

@@ -36,6 +36,11 @@ void store_hold_move(struct log_hold *hold, int64_t revision)
 	pins_move(&hold->store->pins, &hold->pin, revision);
 }
 
+void store_hold_prefer(struct log_hold *hold, int64_t revision)
+{
+	pins_move_optional(&hold->store->pins, &hold->pin, revision);
+}
+
 void store_hold_close(struct log_hold *hold)
 {
 	if (!hold)
@@ -129,7 +134,7 @@ static enum err read_one(struct reading *reading, struct conn *conn, int64_t rev
 		e = conn_row_read(conn, stmt, values, &row);
 	if (!e)
 		e = visit(reading, &row);
-	sqlite3_reset(stmt);
+	conn_done(conn, stmt);
 	return e;
 }
 
@@ -179,7 +184,7 @@ static enum err read_range(struct reading *reading, struct conn *conn, int64_t f
 	sqlite3_bind_int64(stmt, 2, ROW_OF(*ret_to, REV_SUB_MAX));
 	e = of_keys ? read_keys(reading, conn, stmt, ret_to)
 		    : read_rows(reading, conn, stmt, ret_to);
-	sqlite3_reset(stmt);
+	conn_done(conn, stmt);
 	return e;
 }
 

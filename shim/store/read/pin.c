@@ -4,6 +4,7 @@
 #include "shim/store/group.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 void pins_init(struct pins *pins, int64_t compacted)
 {
@@ -11,6 +12,7 @@ void pins_init(struct pins *pins, int64_t compacted)
 	list_init(&pins->all);
 	atomic_init(&pins->compacted, compacted);
 	atomic_init(&pins->swept, NEVER_COMPACTED);
+	pins->overruled = NEVER_COMPACTED;
 }
 
 void pins_fini(struct pins *pins)
@@ -25,6 +27,7 @@ static enum err hold(struct pins *pins, struct pin *pin, int64_t needs_revision,
 {
 	enum err e = ERR_OK;
 
+	pin->is_optional = false;
 	pthread_mutex_lock(&pins->lock);
 	if (needs_revision < atomic_load_explicit(bound, memory_order_relaxed))
 		e = ERR_COMPACTED;
@@ -48,17 +51,28 @@ enum err pins_hold_log(struct pins *pins, struct pin *pin, int64_t revision)
 
 void pins_add(struct pins *pins, struct pin *pin, int64_t revision)
 {
-	pin->revision = revision;
+	*pin = (struct pin){.revision = revision};
 	pthread_mutex_lock(&pins->lock);
 	list_append(&pins->all, &pin->node);
 	pthread_mutex_unlock(&pins->lock);
 }
 
-void pins_move(struct pins *pins, struct pin *pin, int64_t revision)
+static void move(struct pins *pins, struct pin *pin, int64_t revision, bool is_optional)
 {
 	pthread_mutex_lock(&pins->lock);
 	pin->revision = revision;
+	pin->is_optional = is_optional;
 	pthread_mutex_unlock(&pins->lock);
+}
+
+void pins_move(struct pins *pins, struct pin *pin, int64_t revision)
+{
+	move(pins, pin, revision, false);
+}
+
+void pins_move_optional(struct pins *pins, struct pin *pin, int64_t revision)
+{
+	move(pins, pin, revision, true);
 }
 
 void pins_release(struct pins *pins, struct pin *pin)
@@ -76,6 +90,13 @@ void pins_compact(struct pins *pins, int64_t revision)
 	pthread_mutex_unlock(&pins->lock);
 }
 
+void pins_overrule(struct pins *pins, int64_t revision)
+{
+	pthread_mutex_lock(&pins->lock);
+	pins->overruled = revision;
+	pthread_mutex_unlock(&pins->lock);
+}
+
 /* Under the lock. */
 static int64_t lowest(const struct pins *pins)
 {
@@ -83,9 +104,10 @@ static int64_t lowest(const struct pins *pins)
 
 	list_for_each (node, &pins->all) {
 		const struct pin *pin = container_of(node, struct pin, node);
+		int64_t held =
+			pin->is_optional ? MAX(pin->revision, pins->overruled) : pin->revision;
 
-		if (pin->revision < least)
-			least = pin->revision;
+		least = MIN(least, held);
 	}
 	return least;
 }

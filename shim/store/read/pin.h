@@ -23,11 +23,13 @@ struct pins {
 	struct list all;	   /* under lock */
 	_Atomic int64_t compacted; /* changes under lock */
 	_Atomic int64_t swept;	   /* ... too: rows above it are all there */
+	int64_t overruled;	   /* under lock; see pins_overrule() */
 };
 
 struct pin {
 	struct list node;
 	int64_t revision;
+	bool is_optional; /* its holder can do without the rows */
 };
 
 void pins_init(struct pins *pins, int64_t compacted);
@@ -42,9 +44,12 @@ void pins_add(struct pins *pins, struct pin *pin, int64_t revision);
  * there. */
 enum err pins_hold_log(struct pins *pins, struct pin *pin, int64_t revision);
 void pins_move(struct pins *pins, struct pin *pin, int64_t revision);
+void pins_move_optional(struct pins *pins, struct pin *pin, int64_t revision);
 void pins_release(struct pins *pins, struct pin *pin);
 
 void pins_compact(struct pins *pins, int64_t revision);
+/* From now on, optional pins do not keep the sweep from reaching this revision. */
+void pins_overrule(struct pins *pins, int64_t revision);
 /* The highest revision that a sweep may use. */
 int64_t pins_floor(struct pins *pins);
 /* The same, for a sweep that begins now: from here on that revision counts as swept. */

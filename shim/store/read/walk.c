@@ -28,7 +28,7 @@ enum err walk_slice(struct conn *conn, int64_t *row_next, int64_t row_last, walk
 		bytes += row.key.size + row.value.size;
 		e = fn(context, conn, stmt, &row);
 	}
-	sqlite3_reset(stmt);
+	conn_done(conn, stmt);
 	if (!found)
 		*row_next = INT64_MAX;
 	return e;

@@ -9,6 +9,7 @@
 #include "shim/store/vfs/wal_format.h"
 #include "shim/store/vfs/wal_verify.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -81,7 +82,8 @@ static int pages_write(sqlite3_file *file, const void *from, int size, sqlite3_i
 		/* The caller's stays as it is: it may be in the WAL. */
 		memcpy(page, from, PAGE_SUMMED_BYTES);
 		page_sum_set(page, number);
-		code = own->real->pMethods->xWrite(own->real, page, size, offset);
+		code = own->appended ? append_buffer_write(own->appended, own->real, page, offset)
+				     : own->real->pMethods->xWrite(own->real, page, size, offset);
 	}
 	return code == SQLITE_OK ? sync_portion(own, pages) : code;
 }
@@ -139,6 +141,8 @@ static int pages_control(sqlite3_file *file, int op, void *argument)
 {
 	struct pages_file *own = file_of(file);
 
+	if (op == SQLITE_FCNTL_SYNC && own->appended) /* at each commit, also one without a sync */
+		return append_buffer_flush(own->appended, own->real);
 	if (op == FCNTL_NOTE) {
 		own->noted = argument;
 		return SQLITE_OK;
@@ -178,16 +182,21 @@ static int pages_control(sqlite3_file *file, int op, void *argument)
 static int pages_close(sqlite3_file *file)
 {
 	sqlite3_file *real = file_of(file)->real;
+	int code = real->pMethods->xClose(real);
 
 	ahead_fini(&file_of(file)->ahead);
-	return real->pMethods->xClose(real);
+	free(file_of(file)->appended);
+	free(file_of(file)->reopened);
+	return code;
 }
 
 static int pages_truncate(sqlite3_file *file, sqlite3_int64 size)
 {
 	struct pages_file *own = file_of(file);
-	int code = own->real->pMethods->xTruncate(own->real, size);
+	int code = append_buffer_flush(own->appended, own->real);
 
+	if (code == SQLITE_OK)
+		code = own->real->pMethods->xTruncate(own->real, size);
 	ahead_forget(&own->ahead);
 	seal(own);
 	return code;
@@ -196,16 +205,9 @@ static int pages_truncate(sqlite3_file *file, sqlite3_int64 size)
 static int pages_size(sqlite3_file *file, sqlite3_int64 *ret_size)
 {
 	sqlite3_file *real = file_of(file)->real;
+	int code = append_buffer_flush(file_of(file)->appended, real);
 
-	return real->pMethods->xFileSize(real, ret_size);
-}
-
-static int pages_lock(sqlite3_file *file, int level)
-{
-	sqlite3_file *real = file_of(file)->real;
-
-	ahead_forget(&file_of(file)->ahead);
-	return real->pMethods->xLock(real, level);
+	return code == SQLITE_OK ? real->pMethods->xFileSize(real, ret_size) : code;
 }
 
 static int pages_unlock(sqlite3_file *file, int level)
@@ -326,6 +328,16 @@ static int look_at(sqlite3_file *real, bool *ret_ours)
 	return SQLITE_OK;
 }
 
+int pages_prepare(struct pages_file *own)
+{
+	sqlite3_int64 mapped_bytes = 0;
+
+	/* PRAGMA mmap_size does not reach the file below.  A library that maps files by default
+	 * would map it at a checkpoint, and an I/O error would then be a SIGBUS. */
+	own->real->pMethods->xFileControl(own->real, SQLITE_FCNTL_MMAP_SIZE, &mapped_bytes);
+	return look_at(own->real, &own->ours);
+}
+
 static struct pages_vfs *vfs_of(sqlite3_vfs *vfs)
 {
 	return (struct pages_vfs *)(void *)vfs;
@@ -336,7 +348,6 @@ static int pages_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, in
 {
 	struct pages_file *own = file_of(file);
 	sqlite3_vfs *system_vfs = vfs_of(vfs)->below;
-	sqlite3_int64 mapped_bytes = 0;
 	int code;
 
 	if (flags & SQLITE_OPEN_WAL) {
@@ -353,6 +364,8 @@ static int pages_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, in
 	*own = (struct pages_file){
 		.real = (sqlite3_file *)(void *)(own + 1),
 		.path = name,
+		.below = system_vfs,
+		.open_flags = flags,
 		.is_scratch = vfs_of(vfs)->is_scratch,
 		.lock.path = name,
 	};
@@ -360,10 +373,9 @@ static int pages_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, in
 	if (code != SQLITE_OK)
 		return code;
 	own->base.pMethods = &methods; /* from now on SQLite closes it */
-	/* PRAGMA mmap_size does not reach the file below.  A library that maps files by default
-	 * would map it at a checkpoint, and an I/O error would then be a SIGBUS. */
-	own->real->pMethods->xFileControl(own->real, SQLITE_FCNTL_MMAP_SIZE, &mapped_bytes);
-	return look_at(own->real, &own->ours);
+	if (name && !fnmatch("*" PAGES_BULK_SUFFIX, name, 0))
+		own->appended = calloc(1, sizeof(*own->appended)); /* It is only an optimization. */
+	return pages_prepare(own);
 }
 
 static int pages_delete(sqlite3_vfs *vfs, const char *name, int sync_folder)

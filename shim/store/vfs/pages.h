@@ -19,6 +19,9 @@
 
 #define PAGES_VFS "kedge" /* for sqlite3_open_v2() */
 
+/* A file with this suffix is empty when it is opened, and is written in one transaction. */
+#define PAGES_BULK_SUFFIX ".defrag.part"
+
 void pages_register(void);
 
 struct pages_vfs {
@@ -71,6 +74,15 @@ void pages_rest(sqlite3 *db);
 /* Of the database after the newest commit of this connection; 0: there was none.  SQLite would
  * parse a statement for each time that it is asked. */
 int64_t pages_committed(sqlite3 *db);
+
+/* Locks the database exclusively until pages_admit_others(), or until the connection is closed.
+ * Returns false if any other connection, of any process, has read from it and is still open. */
+bool pages_exclude_others(sqlite3 *db);
+void pages_admit_others(sqlite3 *db);
+/* Whether another connection is in a read transaction.  This one must be in none. */
+bool pages_has_readers(sqlite3 *db);
+/* SQLite does not sync the WAL after it has truncated it. */
+int pages_sync_wal(sqlite3 *db);
 
 /* After a failed COMMIT: whether recovery could still find the transaction (wal_undo.h). */
 bool pages_commit_may_persist(sqlite3 *db);

@@ -94,8 +94,10 @@ static int read_range(struct pages_file *own, uint8_t *to, int size, sqlite3_int
 int pages_read(sqlite3_file *file, void *to, int size, sqlite3_int64 offset)
 {
 	struct pages_file *own = file_of(file);
-	int code;
+	int code = append_buffer_flush(own->appended, own->real);
 
+	if (code != SQLITE_OK)
+		return code;
 	pulse_note_access(0);
 	/* SQLite reads the file header before it takes a lock or recovers the WAL.  At that time
 	 * the first page may be half written without being corrupt.  The bytes are only a hint:

@@ -10,6 +10,7 @@
  * works and the store goes on. */
 #include "tests/faults/disk/load.h"
 
+#include "shim/store/files/successor.h"
 #include "shim/store/internal.h"
 #include "shim/store/write/writer.h"
 
@@ -175,6 +176,18 @@ static bool snapshot(struct faults *faults, char *why)
 	return !*why;
 }
 
+/* The new file of a defragmentation that has failed must not keep its space. */
+static bool defragment(struct faults *faults, char *why)
+{
+	bool goes_on = attempt(faults, &(struct op){.kind = OP_DEFRAGMENT}, why);
+	char path[160];
+
+	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME SUCCESSOR_SUFFIX, faults->dir);
+	if (!access(path, F_OK) && plans[faults->plan].op != TAP_UNLINK)
+		snprintf(why, BOOK_WHY_BYTES, "a defragmentation has left its file");
+	return goes_on && !*why;
+}
+
 static bool open_store(struct faults *faults, char *problem)
 {
 	struct rig *rig = &faults->rig;
@@ -197,7 +210,6 @@ static bool open_store(struct faults *faults, char *problem)
 
 static void run(struct faults *faults, char *why)
 {
-	struct op defragment = {.kind = OP_DEFRAGMENT};
 	char problem[STORE_PROBLEM_BYTES] = "";
 	const struct tap tap = {.before = decide, .context = faults};
 
@@ -212,7 +224,7 @@ static void run(struct faults *faults, char *why)
 		}
 		if (!some_puts(faults, 0, 14, why) || !grant(faults, life, why) ||
 		    !some_puts(faults, 3, 10, why) || !compact(faults, why) ||
-		    !attempt(faults, &defragment, why) || !some_puts(faults, 6, 8, why))
+		    !defragment(faults, why) || !some_puts(faults, 6, 8, why))
 			break;
 		if (life && !snapshot(faults, why))
 			break;

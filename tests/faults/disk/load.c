@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/faults/disk/load.h"
 
+#include "shim/store/files/successor.h"
 #include "shim/store/internal.h"
 #include "shim/store/write/writer.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -299,11 +302,26 @@ static void do_steps(struct load *load, int count)
 
 /* --- the big things -------------------------------------------------------------------------- */
 
-static void do_defragment(struct load *load)
+static ino_t database_inode(const struct load *load)
+{
+	struct stat status;
+
+	must(!stat(load->rig.store->db_path, &status), "no database");
+	return status.st_ino;
+}
+
+static void do_defragment(struct load *load, bool is_in_place)
 {
 	struct op op = {.kind = OP_DEFRAGMENT};
+	ino_t inode = database_inode(load);
+	char second_name[2 * TRACE_PATH_BYTES];
 
+	/* A second name prevents a new file.  The trace does not see these two calls. */
+	snprintf(second_name, sizeof(second_name), "%s/second", load->root);
+	must(!is_in_place || !link(load->rig.store->db_path, second_name), "no second name");
 	must(!rig_do(&load->rig, &op), "defragment");
+	must(!is_in_place || !unlinkat(AT_FDCWD, second_name, 0), "the second name stays");
+	must((database_inode(load) == inode) == is_in_place, "the wrong way to defragment");
 	acknowledge(load);
 }
 
@@ -425,13 +443,24 @@ static void first_life(struct load *load)
 
 	open_store(load);
 	do_steps(load, 2 * steps);
-	do_defragment(load);
+	do_defragment(load, false);
 	do_steps(load, steps);
 	do_restart(load);
 	do_steps(load, steps);
 	do_failed_sync(load, "-wal");
 	if (chance(load, 2)) /* in good order, as kedge does; else the process ends at once */
 		rig_down(&load->rig);
+}
+
+/* The next start finds the new file under a name that is not durable yet. */
+static void life_until_a_rename(struct load *load)
+{
+	open_store(load);
+	do_defragment(load, true);
+	do_steps(load, 3);
+	load->trace->exits_after_rename_of = SUCCESSOR_SUFFIX;
+	do_defragment(load, false);
+	must(false, "the process has not ended");
 }
 
 static void second_life(struct load *load)
@@ -487,8 +516,8 @@ static void live(struct load *load, void (*life)(struct load *load))
 void load_run(const struct load_options *options, const char *root, struct book *book,
 	      struct trace *trace)
 {
-	static void (*const lives[])(struct load *) = {first_life, second_life, third_life,
-						       last_life};
+	static void (*const lives[])(struct load *) = {first_life, life_until_a_rename, second_life,
+						       third_life, last_life};
 	struct load *load = trace_share(sizeof(*load));
 
 	load->options = options;
@@ -510,5 +539,6 @@ void load_run(const struct load_options *options, const char *root, struct book 
 		must(waitpid(child, &status, 0) == child && WIFEXITED(status) &&
 			     !WEXITSTATUS(status),
 		     "a life ended badly");
+		trace->exits_after_rename_of = NULL;
 	}
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #define EVENTS_MAX ((size_t)1 << 18)
 #define BYTES_MAX ((size_t)1 << 30) /* address space: pages come when they are written */
@@ -71,16 +72,21 @@ static void record_as(struct trace *trace, const struct tap_call *call, bool fai
 	pthread_mutex_unlock(&trace_lock);
 }
 
-static void record(void *context, const struct tap_call *call)
-{
-	record_as(context, call, false);
-}
-
 static bool ends_with(const char *text, const char *end)
 {
 	size_t length = strlen(text), end_length = strlen(end);
 
 	return length >= end_length && !strcmp(text + length - end_length, end);
+}
+
+static void record(void *context, const struct tap_call *call)
+{
+	struct trace *trace = context;
+	const char *last = trace->exits_after_rename_of;
+
+	record_as(trace, call, false);
+	if (last && call->op == TAP_RENAME && ends_with(call->path, last))
+		_exit(0);
 }
 
 /* A system tells each open file of a failed sync, and here only one learns of it: for the WAL that

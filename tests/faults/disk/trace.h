@@ -46,6 +46,8 @@ struct trace {
 	const char *drop_syncs_of; /* files whose name ends so */
 	_Atomic(const char *)
 		sync_fails_of; /* the next sync of a file whose name ends so fails, once */
+	/* The process ends as soon as it has renamed a file whose name ends so. */
+	_Atomic(const char *) exits_after_rename_of;
 };
 
 void trace_init(struct trace *trace);

@@ -3,9 +3,12 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 )
@@ -39,6 +42,40 @@ func (b *box) writesBeside(other *box) (seen bool) {
 		check(err)
 		seen = b.defragments()
 	}
+}
+
+// holds reports whether the database of the box or its WAL contains the text.
+func (b *box) holds(text string) bool {
+	for _, name := range []string{"kedge.db", "kedge.db-wal"} {
+		content, err := os.ReadFile(filepath.Join(b.dir, name))
+		check(err)
+		if bytes.Contains(content, []byte(text)) {
+			return true
+		}
+	}
+	return false
+}
+
+// compactedValuesGo defragments both members, although each keeps old rows for the other.
+func compactedValuesGo(p *pair) error {
+	const secret = "compacted-secret"
+	leader, follower := p.settled()
+	leader.put("k", secret)
+	leader.put("k", "new")
+	_, err := leader.client().Compact(within(patience), leader.revision())
+	check(err)
+	if !follower.holds(secret) {
+		return fmt.Errorf("%s never had the value", follower.name)
+	}
+	for _, b := range []*box{follower, leader} {
+		_, err := b.client().Defragment(within(patience), b.URL())
+		check(err)
+		p.settled()
+		if b.holds(secret) {
+			return fmt.Errorf("%s still has a compacted value", b.name)
+		}
+	}
+	return follower.shows("k", "new")
 }
 
 func defragmentation(p *pair) error {

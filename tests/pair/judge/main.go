@@ -30,6 +30,7 @@ var scenarios = []struct {
 	{"what is asked while nobody leads for 3 s is answered", shortSilence, true},
 	{"while nobody leads for 9 s, writes fail as in etcd and the rest goes on", longSilence, true},
 	{"while one box defragments the other writes", defragmentation, false},
+	{"a member that defragments keeps no compacted value", compactedValuesGo, false},
 }
 
 func die(format string, args ...any) {

@@ -17,6 +17,12 @@ start_hub() { if [ "$cloud" = etcd ]; then hub_on_etcd; else serve hub --sync-li
 waiting() { ask rome "(.pending // []) | length == $1" pending list; }
 # The hub's writes arrive in order, so this one shows that those before it have arrived.
 delivered() { put $cloud $twin/configmaps/shop/marker "$1" && until_true 60 shows rome /registry/configmaps/shop/marker "$1"; }
+twin_has_plaintext() { until_true 60 grep -rqa purged-plaintext "$work/$cloud"; }
+shrink_hub() {
+	local revision
+	revision=$(ctl "${ports[hub]}" get x -w json | jq .header.revision)
+	ctl "${ports[hub]}" compact "$revision" && ctl "${ports[hub]}" --command-timeout 60s defrag
+}
 
 start_hub
 enrol rome
@@ -58,6 +64,13 @@ check "rejected deletes are undone in the twin" has_keys $cloud $twin/persistent
 # --- purge ---------------------------------------------------------------------------------------------------------------
 python3 "$here/put.py" "${ports[rome]}" 1 70 1
 check "the twin has more keys than one batch" has_keys $cloud $twin/configmaps/ 72
+put rome /registry/configmaps/shop/a "" '"note":"purged-plaintext",'
+check "the twin has a recognizable value" twin_has_plaintext
+enrol bonn
+serve bonn
+put bonn /registry/configmaps/shop/a
+check "another site is connected" has_keys $cloud /sites/bonn/registry/configmaps/ 1
+stop bonn # The hub now keeps its log for this site.
 put $cloud /sites/rome2/registry/configmaps/shop/a
 once "a dry run counts" ask hub '.["dry-run"] and .keys >= 78 and .records > 0' site remove rome --purge --dry-run
 once "and removes nothing" delivered dry
@@ -65,8 +78,14 @@ once "a connected site is purged" ask hub '(.["dry-run"] | not) and .keys >= 78'
 once "its keys are gone" has_keys $cloud /sites/rome/ 0
 once "its Site object is gone" has_keys hub /registry/kedge.dev/sites/rome 0
 once "the keys of a site with a longer name stay" has_keys $cloud /sites/rome2/ 1
+once "the hub is compacted and defragmented" shrink_hub
+once "no file of the hub has a purged value" fails grep -rqa purged-plaintext "$work/hub"
 stop hub rome
 start_hub
+put $cloud /sites/bonn/registry/configmaps/shop/b
+serve bonn
+check "a site that was away catches up" has_keys bonn /registry/configmaps/ 2
+once "the hub's new file is no copy" fails grep -q "was copied" "$work/hub.log"
 once "after a restart nothing is left to purge" ask hub '.keys == 0 and .records == 0' site remove rome --purge
 once "an unknown site is an error" fails at hub site remove paris --purge
 enrol oslo --profile shared

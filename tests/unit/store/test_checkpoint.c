@@ -139,33 +139,6 @@ static void test_a_reader_that_hangs_does_not_make_the_wal_grow_for_ever(void **
 	assert_true(file_bytes(rig, STORE_DB_NAME) < 8 * MIB);
 }
 
-static void test_defragmentation_beside_a_reader_does_not_refuse_writes(void **state)
-{
-	struct rig *rig = *state;
-	struct op defragment = {.kind = OP_DEFRAGMENT};
-	static uint8_t value[8000];
-	enum err refusal;
-	sqlite3 *db;
-
-	for (int i = 0; i < 600; i++) { /* more pages than the WAL may have */
-		char key[8];
-		struct op put = {.kind = OP_PUT, .in.put.value = bytes_of(value, sizeof(value))};
-
-		snprintf(key, sizeof(key), "b%d", i);
-		put.in.put.key = bytes_of_string(key);
-		assert_int_equal(rig_do(rig, &put), ERR_OK);
-	}
-	sqlite3_busy_timeout(rig->store->writer->conn.db, 10);
-	db = hang(rig);
-	assert_int_equal(rig_do(rig, &defragment), ERR_OK);
-	assert_true(file_bytes(rig, STORE_DB_NAME "-wal") > PAGES_MAX * DB_PAGE_BYTES);
-	assert_int_equal(overwrite(rig, 50, &refusal), 50);
-	assert_int_equal(sqlite3_close(db), SQLITE_OK);
-	rig->store->writer->checkpoint.retry_ns = 0;
-	assert_int_equal(rig_do(rig, &defragment), ERR_OK);
-	assert_int_equal(file_bytes(rig, STORE_DB_NAME "-wal"), 0);
-}
-
 /* A read that its client never finishes holds rows back until its owner ends it, not longer. */
 static void test_what_a_cursor_held_back_is_swept_when_it_is_closed(void **state)
 {
@@ -193,7 +166,6 @@ int main(void)
 		TEST(test_files_stay_small_under_overwrites_and_compaction),
 		TEST(test_the_wal_is_folded_beside_the_writes),
 		TEST(test_a_reader_that_hangs_does_not_make_the_wal_grow_for_ever),
-		TEST(test_defragmentation_beside_a_reader_does_not_refuse_writes),
 		TEST(test_what_a_cursor_held_back_is_swept_when_it_is_closed),
 	};
 
