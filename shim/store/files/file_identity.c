@@ -85,6 +85,14 @@ bool file_identity_pass_on(const char *db_path, const char *successor_path)
 	       directory_sync(user_path_directory(db_path, directory));
 }
 
+void file_identity_clean_up(const char *db_path)
+{
+	char path[RECORD_PATH_BYTES], part[RECORD_PATH_BYTES + sizeof(PART_ENDING)];
+
+	snprintf(part, sizeof(part), "%s" PART_ENDING, record_path(db_path, path));
+	(void)user_path_remove(part, S_IFREG);
+}
+
 bool file_identity_was_passed_on(const char *db_path)
 {
 	char path[RECORD_PATH_BYTES];

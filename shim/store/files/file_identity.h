@@ -26,6 +26,8 @@ struct file_identity {
 bool file_identity_of(const char *db_path, struct file_identity *ret_identity);
 /* Durably gives the identity of the database to the file that is about to replace it. */
 bool file_identity_pass_on(const char *db_path, const char *successor_path);
+/* Removes the temporary file that a crash in file_identity_pass_on() has left. */
+void file_identity_clean_up(const char *db_path);
 /* False only if no file has ever inherited the identity of a database at this path. */
 bool file_identity_was_passed_on(const char *db_path);
 

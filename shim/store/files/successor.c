@@ -189,7 +189,7 @@ static enum err sync_name(const struct successor *successor)
 }
 
 /* An open descriptor, such as that of the verifier, would keep the old file's space and values.
- * The first page has only the schema.  It stays, because SQLite deletes the WAL of an empty file. */
+ * The first page, with the schema, stays because SQLite deletes the WAL of an empty file. */
 static void empty_replaced_file(int fd)
 {
 	char path[32];
@@ -218,5 +218,6 @@ enum err successor_recover(const char *db_path)
 	if (!find_paths(&successor, db_path))
 		return ERR_OK;
 	remove_files(&successor);
+	file_identity_clean_up(db_path);
 	return file_identity_was_passed_on(db_path) ? sync_name(&successor) : ERR_OK;
 }

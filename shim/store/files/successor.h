@@ -22,7 +22,7 @@ struct successor {
 	char target[PATH_MAX]; /* db_path without symbolic links */
 	char path[PATH_MAX + sizeof(SUCCESSOR_SUFFIX)];
 	int fd;
-	int replaced_fd; /* O_PATH, because closing any other descriptor would release SQLite's locks */
+	int replaced_fd; /* O_PATH, so that closing it does not release SQLite's locks */
 };
 
 /* Creates the empty file.  Returns false if no new file can stand in for the database: it is a

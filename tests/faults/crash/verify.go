@@ -240,7 +240,7 @@ func (d *load) checkFiles() error {
 	if err != nil {
 		return err
 	}
-	known := []string{"kedge.db", "kedge.db-wal", "kedge.db-shm", "kedge.lock", "kedge.seen", "kedge.users", "kedge.crashes", "kedge.sock", "last-backup", "member"}
+	known := []string{"kedge.db", "kedge.db-wal", "kedge.db-shm", "kedge.inode", "kedge.lock", "kedge.seen", "kedge.users", "kedge.crashes", "kedge.sock", "last-backup", "member"}
 	for _, e := range entries {
 		if !slices.Contains(known, e.Name()) {
 			d.l.problem("the data folder holds %s", e.Name())

@@ -316,6 +316,10 @@ static void do_defragment(struct load *load, bool is_in_place)
 	ino_t inode = database_inode(load);
 	char second_name[2 * TRACE_PATH_BYTES];
 
+	/* The pages move, and the WAL has frames that fit only the old file. */
+	do_group(load, GROUP_OPS_MAX);
+	do_compact(load);
+	do_group(load, 1);
 	/* A second name prevents a new file.  The trace does not see these two calls. */
 	snprintf(second_name, sizeof(second_name), "%s/second", load->root);
 	must(!is_in_place || !link(load->rig.store->db_path, second_name), "no second name");

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_defragment.c - a defragmentation removes compacted values, and changes nothing else. */
-#include "shim/store/files/file_identity.h"
+#include "shim/app/runtime/file_check.h"
 #include "shim/store/files/successor.h"
 #include "shim/store/replica.h"
 #include "shim/store/sync.h"
 #include "shim/store/vfs/pages.h"
 #include "shim/store/vfs/seal.h"
 #include "shim/store/write/writer.h"
+#include "sync/host/watermark.h"
 #include "tests/lib/store_rig.h"
 
 #include <fcntl.h>
@@ -76,7 +77,7 @@ static void put_all(const char *text)
 
 		snprintf(key, sizeof(key), "k%d", i);
 		for (int j = 0; j < (i % 3 ? 1 : 300); j++)
-			strcat(value, text);
+			memcpy(value + (size_t)j * strlen(text), text, strlen(text));
 		rig_put(&rig, key, value);
 	}
 }
@@ -207,6 +208,23 @@ static void test_the_new_file_inherits_the_identity_and_a_copy_does_not(void **s
 	rig_copy_file(rig.dir, in_dir("copy"), FILE_IDENTITY_NAME);
 	assert_true(file_identity_of(in_dir("copy/" STORE_DB_NAME), &after));
 	assert_memory_not_equal(&after, &before, sizeof(before));
+}
+
+static void test_sync_and_the_file_check_accept_the_new_file(void **state)
+{
+	uint8_t before[WATERMARK_DISK_BYTES], after[WATERMARK_DISK_BYTES];
+	struct file_check check = {.directories[IN_DATA_DIR] = rig.dir};
+	size_t size;
+
+	(void)state;
+	assert_int_equal(watermark_disk(in_dir(STORE_DB_NAME), before, &size), ERR_OK);
+	assert_true(file_check_run(&check).is_database_in_place);
+	assert_defragments();
+	assert_int_equal(watermark_disk(in_dir(STORE_DB_NAME), after, &size), ERR_OK);
+	assert_memory_equal(after, before, size);
+	assert_true(file_check_run(&check).is_database_in_place);
+	assert_int_equal(unlink(in_dir(FILE_IDENTITY_NAME)), 0);
+	assert_true(file_check_run(&check).is_database_in_place);
 }
 
 static void test_the_new_file_keeps_the_link_and_the_attributes(void **state)
@@ -363,8 +381,10 @@ static void test_a_start_removes_an_unfinished_file(void **state)
 {
 	(void)state;
 	close(creat(in_dir(STORE_DB_NAME SUCCESSOR_SUFFIX), 0600));
+	close(creat(in_dir(FILE_IDENTITY_NAME ".kedge.part"), 0600));
 	rig_reopen(&rig);
 	assert_int_equal(access(in_dir(STORE_DB_NAME SUCCESSOR_SUFFIX), F_OK), -1);
+	assert_int_equal(access(in_dir(FILE_IDENTITY_NAME ".kedge.part"), F_OK), -1);
 }
 
 static enum err ignore_row(void *context, const struct row *row)
@@ -436,6 +456,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 		TEST(test_a_new_file_has_everything_except_the_compacted_values),
 		TEST(test_the_new_file_inherits_the_identity_and_a_copy_does_not),
+		TEST(test_sync_and_the_file_check_accept_the_new_file),
 		TEST(test_the_new_file_keeps_the_link_and_the_attributes),
 		TEST(test_a_file_with_a_second_name_is_rewritten_in_place),
 		TEST(test_an_idle_connection_keeps_seeing_new_writes),
