@@ -7,6 +7,7 @@
 #include "shim/base/user_path.h"
 #include "shim/store/files/file_identity.h"
 #include "shim/store/vfs/seal.h"
+#include "shim/store/vfs/wal_format.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,9 +20,10 @@
 
 #define ATTRIBUTE_BYTES_MAX 4096 /* of all names, and of each value; ext4 has the same limit */
 #define ACL_ATTRIBUTE "system.posix_acl_access"
-/* https://www.sqlite.org/fileformat2.html, section 1.3.3 */
+/* https://www.sqlite.org/fileformat2.html, section 1.3 */
 #define HEADER_WRITE_VERSION 18
 #define HEADER_READ_VERSION 19
+#define HEADER_PAGE_COUNT 28
 #define VERSION_WAL 2
 
 static enum err failed(const char *doing, const char *path)
@@ -116,9 +118,10 @@ static enum err set_wal_mode(const struct successor *successor)
 	errno = EIO; /* for a short read */
 	if (pread(successor->fd, page, sizeof(page), 0) != sizeof(page))
 		return failed("read", successor->path);
-	if (!page_sum_fits(page, 1))
-		return fault(ERR_STORAGE, "the first page of %s has a checksum mismatch",
-			     successor->path);
+	if (!page_sum_fits(page, 1) ||
+	    lseek(successor->fd, 0, SEEK_END) !=
+		    (off_t)load_be32(page + HEADER_PAGE_COUNT) * DB_PAGE_BYTES)
+		return fault(ERR_STORAGE, "%s was not written completely", successor->path);
 	page[HEADER_WRITE_VERSION] = page[HEADER_READ_VERSION] = VERSION_WAL;
 	page_sum_set(page, 1);
 	errno = ENOSPC; /* for a short write */

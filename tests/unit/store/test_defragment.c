@@ -77,7 +77,7 @@ static void put_all(const char *text)
 
 		snprintf(key, sizeof(key), "k%d", i);
 		for (int j = 0; j < (i % 3 ? 1 : 300); j++)
-			memcpy(value + (size_t)j * strlen(text), text, strlen(text));
+			memcpy(value + (size_t)j * strlen(text), text, strlen(text) + 1);
 		rig_put(&rig, key, value);
 	}
 }
