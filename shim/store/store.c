@@ -11,6 +11,7 @@
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/deleted_db.h"
 #include "shim/store/files/set_back.h"
+#include "shim/store/files/successor.h"
 #include "shim/store/files/users_copy.h"
 #include "shim/store/load.h"
 #include "shim/store/scratch.h"
@@ -82,6 +83,8 @@ static enum err open_database(struct store *store, struct conn *conn,
 
 	if (!wal_has_repair_notice(store->db_path)) /* The notice can belong to root. */
 		e = datadir_check_writable(store->db_path, problem);
+	if (!e && successor_recover(store->db_path))
+		e = explain(store->db_path, ERR_STORAGE, problem);
 	if (!e)
 		e = wal_check(store->db_path, problem);
 	if (!e && !private_index_is_on())

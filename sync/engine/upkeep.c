@@ -108,7 +108,7 @@ static void hold(struct engine *engine)
 		if (needed < lowest && head - needed <= engine->config.hold_revisions)
 			lowest = needed;
 	}
-	store_hold_move(engine->hold, lowest);
+	store_hold_prefer(engine->hold, lowest);
 }
 
 /* --- the journal ------------------------------------------------------------------------------ */

@@ -221,7 +221,7 @@ void leader_keep_rows(struct replication *stream)
 		stream->kept = stream->other_has;
 	else if (stream->kept < least)
 		stream->kept = least;
-	store_hold_move(stream->hold, stream->kept);
+	store_hold_prefer(stream->hold, stream->kept);
 }
 
 void leader_stored(struct replication *stream)

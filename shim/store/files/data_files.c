@@ -31,6 +31,7 @@ const struct data_file data_files[] = {
 	{"kedge.loss", DAMAGE_REPORTED, .flags = FILE_WATCHED},
 	{"kedge.seen", .damage = DAMAGE_HARMLESS},
 	{"kedge.saved", .damage = DAMAGE_HARMLESS},
+	{"kedge.inode", .damage = DAMAGE_HARMLESS},
 	{"kedge.users", .damage = DAMAGE_HARMLESS},
 	{"kedge.repairs", .damage = DAMAGE_HARMLESS},
 	{"kedge.crashes", .damage = DAMAGE_HARMLESS},

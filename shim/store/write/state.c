@@ -190,7 +190,7 @@ static enum err get_state(struct conn *conn, struct bytes name, struct arena *ar
 	e = conn_step(conn, stmt, &found);
 	if (!e && found && !arena_copy(arena, column(stmt, 0), &value))
 		e = fault(ERR_NOMEM, "a state record");
-	sqlite3_reset(stmt);
+	conn_done(conn, stmt);
 	if (e)
 		return e;
 	*ret_found = found;
@@ -250,7 +250,7 @@ static enum err read_slice(struct store_reader *reader, struct bytes from, struc
 			break;
 	}
 	slice->is_last = !found;
-	sqlite3_reset(stmt);
+	conn_done(conn, stmt);
 	return e;
 }
 

@@ -6,7 +6,6 @@
 #include "shim/base/log.h"
 #include "shim/base/retry_delay.h"
 #include "shim/store/client_wait.h"
-#include "shim/store/db/room.h"
 #include "shim/store/live_sum.h"
 #include "shim/store/write/cut.h"
 #include "shim/store/writer_pulse.h"
@@ -84,22 +83,6 @@ static void fold_wal(struct writer *writer)
 		obstacle_stop(writer->store, FAILED_WRITE, e);
 }
 
-/* --- defragmentation ------------------------------------------------------------------------- */
-
-static void do_defragment(struct writer *writer, struct op *op)
-{
-	atomic_store(&writer->store->defragment_from_ns, clock_now_ns(&clock_system));
-	op->err = room_for_copies(writer->store, 2); /* a temporary file, and the WAL */
-	if (!op->err)
-		op->err = checkpoint_vacuum(&writer->checkpoint, writer->store->data_dir);
-	if (!op->err)
-		op->err = usage_measure(&writer->usage);
-	atomic_store(&writer->store->defragment_from_ns, 0);
-	op->revision = store_client_head(writer->store);
-	op->node.next = NULL;
-	answers_one(&writer->answers, op);
-}
-
 /* --- the loop -------------------------------------------------------------------------------- */
 
 static size_t leases_due(struct writer *writer)
@@ -175,6 +158,8 @@ static void do_sweep(struct writer *writer)
 		return;
 	}
 	writer->sweep_from_ns = now_ns(writer) + sweep_pause_ns(writer, e, worked);
+	if (e)
+		defragment_end(writer, e);
 	if (writer->answers.physical && e)
 		give_up_physical(writer, e);
 	else if (writer->answers.physical && sweeper_settled(&writer->sweeper))
@@ -206,6 +191,8 @@ static int64_t wait_ns(struct writer *writer)
 		next = writer->sweep_from_ns;
 	if (reclaimer_due_ns(&writer->reclaimer) < next)
 		next = reclaimer_due_ns(&writer->reclaimer);
+	if (writer->defragment.ops && now_ns(writer) + DEFRAGMENT_RETRY_NS < next)
+		next = now_ns(writer) + DEFRAGMENT_RETRY_NS;
 	if (light_due(writer) < next)
 		next = light_due(writer);
 	if (atomic_load(&store->obstacle.is_disk_full) && store->obstacle.space_check_ns < next)
@@ -220,6 +207,7 @@ static int64_t wait_ns(struct writer *writer)
 static void leave(struct writer *writer)
 {
 	answers_physical(&writer->answers, ERR_STOPPED);
+	defragment_end(writer, ERR_STOPPED);
 	tell_answered(writer);
 }
 
@@ -234,7 +222,7 @@ static void begin_group(struct writer *writer)
 		return;
 	}
 	if (*ops && op_of(*ops)->kind == OP_DEFRAGMENT) {
-		do_defragment(writer, op_of(cut_take(ops)));
+		defragment_add(writer, op_of(cut_take(ops)));
 		ops = &none; /* what is due does not wait for the next one */
 	}
 	if (!*ops && !due_count && now_ns(writer) < light_due(writer))
@@ -277,6 +265,7 @@ static void turn(struct writer *writer)
 	}
 	do_sweep(writer);
 	reclaimer_turn(&writer->reclaimer);
+	defragment_turn(writer);
 	tell_answered(writer);
 	fold_wal(writer);
 	if (atomic_load(&writer->store->stopped))
@@ -356,6 +345,7 @@ enum err writer_new(struct store *store, struct conn *conn, int64_t swept,
 	writer->usage = (struct disk_usage){
 		.store = store, .conn = &writer->conn, .checkpoint = &writer->checkpoint};
 	batch_init(&writer->batch, store, &writer->conn);
+	conn_gate_init(&writer->readers);
 	sweeper_init(&writer->sweeper, store, &writer->conn, swept);
 	reclaimer_init(&writer->reclaimer, store, &writer->sweeper);
 	*ret_writer = writer;
@@ -389,6 +379,7 @@ void writer_free(struct writer *writer)
 	batch_fini(&writer->batch);
 	sweeper_fini(&writer->sweeper);
 	conn_close(&writer->conn);
+	conn_gate_fini(&writer->readers);
 	free(writer);
 }
 

@@ -15,6 +15,7 @@
 #include "shim/store/write/batch_size.h"
 #include "shim/store/write/commit.h"
 #include "shim/store/write/compact.h"
+#include "shim/store/write/defragment.h"
 #include "shim/store/write/reclaim.h"
 #include "shim/store/write/usage.h"
 
@@ -27,6 +28,8 @@ struct writer {
 	struct batch_size sizing;
 	struct sweeper sweeper;
 	struct reclaimer reclaimer;
+	struct defragment defragment;
+	struct conn_gate readers;
 	struct op_answers answers;
 	struct disk_usage usage;
 	pthread_t thread;
