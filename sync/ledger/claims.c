@@ -136,3 +136,21 @@ enum err claims_load(struct claims *claims, struct space_reader *reader)
 	arena_fini(&arena);
 	return e;
 }
+
+enum err claim_join(struct context *context, struct vector *joined, const struct claim *claim)
+{
+	enum err e = ERR_OK;
+
+	if (!claim)
+		return ERR_OK;
+	if (!context->session) {
+		context->session = &claim->vector;
+		return ERR_OK;
+	}
+	if (context->session != joined)
+		e = vector_copy(context->session, joined);
+	if (!e)
+		e = vector_merge(joined, &claim->vector);
+	context->session = joined;
+	return e;
+}

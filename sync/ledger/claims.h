@@ -54,4 +54,7 @@ static inline uint64_t claim_number(uint64_t random, enum group group)
 enum err claims_put(struct space_apply *apply, const struct claims *claims);
 enum err claims_load(struct claims *claims, struct space_reader *reader);
 
+/* Adds a claim to a context that holds one at most as it is. */
+enum err claim_join(struct context *context, struct vector *joined, const struct claim *claim);
+
 #endif

@@ -48,25 +48,6 @@ struct one {
 
 /* --- contexts -------------------------------------------------------------------------------- */
 
-/* Adds a claim to a context that holds one at most as it is. */
-static enum err add_claim(struct context *context, struct vector *joined, const struct claim *claim)
-{
-	enum err e = ERR_OK;
-
-	if (!claim)
-		return ERR_OK;
-	if (!context->session) {
-		context->session = &claim->vector;
-		return ERR_OK;
-	}
-	if (context->session != joined)
-		e = vector_copy(context->session, joined);
-	if (!e)
-		e = vector_merge(joined, &claim->vector);
-	context->session = joined;
-	return e;
-}
-
 static enum err find_contexts(struct one *one, const struct state *theirs)
 {
 	static const struct vector none;
@@ -89,11 +70,12 @@ static enum err find_contexts(struct one *one, const struct state *theirs)
 		one->here.vector = &none;
 	one->there.vector = merge->sender;
 	for (size_t i = 0; !e && !takes_back && i < one->old_meta.claim_count; i++)
-		e = add_claim(&one->here, &one->here_claims,
-			      claims_find(merge->known, one->old_meta.claims[i]));
+		e = claim_join(&one->here, &one->here_claims,
+			       claims_find(merge->known, one->old_meta.claims[i]));
 	for (size_t i = 0; !e && i < one->entry->claim_count; i++)
-		e = add_claim(&one->there, &one->there_claims,
-			      claim_find(merge->claims, merge->claim_count, one->entry->claims[i]));
+		e = claim_join(
+			&one->there, &one->there_claims,
+			claim_find(merge->claims, merge->claim_count, one->entry->claims[i]));
 	return e;
 }
 
