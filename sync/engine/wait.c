@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* wait.c - session tokens: a client that wrote at one site and reads at another waits here until
  * its write has come. */
-#include "sync/engine/internal.h"
+#include "sync/engine/recovery/recovery.h"
 
 #include <stdlib.h>
 
@@ -23,12 +23,18 @@ static void end(struct engine *engine, struct waiter *waiter, enum err e)
 	free(waiter);
 }
 
+/* During a recovery, the vector still has writes whose rows are lost. */
+static bool has_arrived(const struct engine *engine, enum group group, const struct vector *token)
+{
+	return !recovery_is_due(engine, group) && engine_has(engine, group, token);
+}
+
 enum err engine_wait(struct engine *engine, enum group group, const struct vector *token,
 		     int64_t deadline_ms, void (*on_done)(void *context, enum err e), void *context)
 {
 	struct waiter *waiter;
 
-	if (engine_has(engine, group, token)) {
+	if (has_arrived(engine, group, token)) {
 		on_done(context, ERR_OK);
 		return ERR_OK;
 	}
@@ -55,7 +61,7 @@ void waiters_look(struct engine *engine)
 	list_for_each_safe (node, after, &engine->waiters) {
 		struct waiter *waiter = container_of(node, struct waiter, node);
 
-		if (engine_has(engine, waiter->group, &waiter->token))
+		if (has_arrived(engine, waiter->group, &waiter->token))
 			end(engine, waiter, ERR_OK);
 		else if (now_ms >= waiter->deadline_ms)
 			end(engine, waiter, ERR_TIMEOUT);

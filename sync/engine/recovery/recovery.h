@@ -51,8 +51,8 @@ enum err recovery_put_compared(const struct engine *engine, struct space_apply *
 			       enum group group, const struct vector *theirs);
 void recovery_note_compared(struct engine *engine, enum group group, const struct vector *theirs);
 
-/* Whether this site and its hub each wait for the other to answer a resync.  The site then answers
- * with an empty vector, which deletes nothing. */
+/* Whether this site and its hub each wait for the other to answer a resync.  The site then answers.
+ * For a group that it has not recovered yet, it sends an empty vector, which deletes nothing. */
 bool recovery_is_deadlocked(const struct engine_peer *peer);
 
 #endif

@@ -22,7 +22,7 @@ struct answering {
 	uint64_t nonce;
 	struct snapshot *snapshot;
 	struct suspension origin;   /* the two servers when the revision was pinned */
-	bool is_mute;		    /* cover_is_mute() at that time */
+	bool is_mute;		    /* the group was stale at that time (cover.h) */
 	uint64_t slices;	    /* that the scan has taken */
 	bool is_reported;	    /* The peer has been sent the result of the scan. */
 	int64_t report_due_ms;	    /* for the next report of progress */

@@ -94,7 +94,8 @@ static enum err send_opened(struct engine_peer *peer)
 /* A new incarnation renames dots, and a recovery replaces the data that the vector stands for. */
 static bool is_outdated(const struct answering *answering, const struct engine *engine)
 {
-	return !engine_is_ready(engine) || answering->is_mute != cover_is_mute(engine) ||
+	return !engine_is_ready(engine) ||
+	       answering->is_mute != engine->cover.is_stale[answering->snapshot->group] ||
 	       actor_compare(&answering->origin.self, &engine->clock.self) != 0;
 }
 
@@ -154,7 +155,7 @@ static enum err begin_scan(struct engine_peer *peer)
 	answering->number = engine_random(engine) | 1;
 	answering->nonce = peer->open.nonce;
 	answering->origin = suspension_of(peer);
-	answering->is_mute = cover_is_mute(engine);
+	answering->is_mute = engine->cover.is_stale[peer->open.group];
 	answering->report_due_ms = engine_now(engine);
 	e = snapshot_new(engine, peer->open.group, peer, &peer->pushes[peer->open.group].has,
 			 &answering->snapshot);
