@@ -123,8 +123,7 @@ bool site_has_taken_in(const struct sim_site *site, enum group group, const stru
 	struct known named = {0}, has = {0};
 	struct vector vector = {0};
 
-	if (engine_vector(site->engine, group, &vector))
-		world_fail(site->world, "host", "engine_vector fails");
+	losses_vector(site, group, &vector);
 	add_known(site, token, group == GROUP_EVENTS, &named);
 	add_known(site, &vector, group == GROUP_EVENTS, &has);
 	vector_fini(&vector);

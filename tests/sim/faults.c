@@ -383,6 +383,11 @@ static void do_restore(struct doing *doing)
 	faults_stop_for_image(site);
 	faults_set_back(site, IMAGE_BACKUP, !roll_back);
 	faults_forget(site);
+	/* It may use the dots of the kept database again, which nothing can detect. */
+	if (roll_back && site->images[IMAGE_KEPT].disk) {
+		sim_disk_free(site->images[IMAGE_KEPT].disk);
+		site->images[IMAGE_KEPT].disk = NULL;
+	}
 	site->may_reuse = roll_back;
 	world_count(doing->world, roll_back ? SEEN_ROLLED_BACK : SEEN_RESTORED);
 	world_tell(doing->world, "    %s is set back to %lld%s", site_name(site),

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/tokens.h"
 
+#include "tests/sim/losses.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
@@ -40,9 +42,8 @@ static bool take_token(const struct waiting_client *client, bool whole, struct v
 	struct vector all = {0};
 	struct actor self = engine_self(client->from->engine);
 	int64_t last;
-	enum err e = engine_vector(client->from->engine, client->group, &all);
 
-	assert(!e);
+	losses_vector(client->from, client->group, &all);
 	last = vector_last(&all, &self);
 	if (whole) {
 		*ret_token = all;
