@@ -93,6 +93,7 @@ struct engine {
 	struct cover cover;
 	struct recovery_record recovery;
 	int64_t wait_began_ms;
+	int64_t acked_at_start;	       /* by a peer, in the core group: returned_writes.h */
 	enum err failure;	       /* that has ended the engine */
 	char why_dead[WHY_DEAD_BYTES]; /* of the op under way it is the writer's */
 	struct healing heal;

@@ -23,6 +23,9 @@ enum err recovery_load(struct engine *engine)
 	enum err e;
 
 	engine->wait_began_ms = engine_now(engine);
+	for (size_t i = 0; i < engine->record_count; i++)
+		engine->acked_at_start =
+			MAX(engine->acked_at_start, engine->records[i].acked[GROUP_CORE]);
 	arena_init(&arena, 2 * RECOVERY_RECORD_BYTES_MAX);
 	e = record_get(&engine->reader, record_named(RECOVERY_RECORD), &arena, &value);
 	if (!e)

@@ -3,6 +3,19 @@
 
 #include "sync/ledger/loss_record.h"
 
+/* Whether `vector` has an incarnation of the site that `other` has never heard of. */
+static bool has_other_incarnation(const struct vector *vector, const struct vector *other,
+				  const struct site *site)
+{
+	for (size_t i = 0; i < vector->count; i++) {
+		const struct actor *actor = &vector->entries[i].actor;
+
+		if (!memcmp(&actor->site, site, SITE_BYTES) && !vector_last(other, actor))
+			return true;
+	}
+	return false;
+}
+
 /* --- writes that the other side has never applied --------------------------------------------- */
 
 struct narrowing {
@@ -12,64 +25,65 @@ struct narrowing {
 	struct vector *room;
 };
 
-/* A side that lacks one write of a key also lacks the later ones of the same actor. */
+/* A side that lacks one write of a key also lacks the later ones of the same actor.  If no recovery
+ * explains why it has the dot anyway, a database is damaged, which is left to mismatch.h. */
 static enum err cut_before(const struct narrowing *narrowing, const struct dot *dot)
 {
-	struct context *context = narrowing->context;
-	enum err e = context->vector == narrowing->room
-			     ? ERR_OK
-			     : vector_copy(context->vector, narrowing->room);
+	const struct vector *vector = narrowing->context->vector;
+	enum err e;
 
+	if (!loss_record_is_doubted(vector, dot) &&
+	    !has_other_incarnation(vector, narrowing->holder->context->vector, &dot->actor.site))
+		return ERR_OK;
+	e = vector == narrowing->room ? ERR_OK : vector_copy(vector, narrowing->room);
 	if (e)
 		return e;
 	vector_cut(narrowing->room, &dot->actor, dot->revision - 1);
-	context->vector = narrowing->room;
+	narrowing->context->vector = narrowing->room;
 	return ERR_OK;
 }
 
-static bool is_claimed_in_doubt(const struct narrowing *narrowing, const struct dot *dot)
+/* The first cell is the object's type, which later writes leave alone. */
+static hlc_stamp stamp_of(const struct birth *birth)
 {
-	const struct vector *vector = narrowing->context->vector;
-
-	return loss_record_is_doubted(vector, dot) && vector_has(vector, dot);
+	return birth->count ? birth->cells[0].siblings[0].stamp : 0;
 }
 
-static bool has_replaced_birth(const struct narrowing *narrowing)
+static bool has_replaced_birth(const struct narrowing *narrowing, const struct birth *held)
 {
 	for (size_t i = 0; i < narrowing->state->count; i++) {
-		const struct dot *dot = &narrowing->state->births[i].dot;
+		const struct birth *other = &narrowing->state->births[i];
 
-		if (!state_birth(narrowing->holder->state, dot) &&
-		    context_has(narrowing->holder->context, dot))
+		if (stamp_of(other) < stamp_of(held) &&
+		    !state_birth(narrowing->holder->state, &other->dot) &&
+		    context_has(narrowing->holder->context, &other->dot))
 			return true;
 	}
 	return false;
 }
 
 static bool has_replaced_value(const struct narrowing *narrowing, const struct cell *held,
-			       const struct cell *other)
+			       const struct cell *other, hlc_stamp stamp)
 {
 	for (size_t i = 0; i < other->count; i++)
-		if (!cell_has(held, &other->siblings[i].dot) &&
+		if (other->siblings[i].stamp < stamp && !cell_has(held, &other->siblings[i].dot) &&
 		    context_has(narrowing->holder->context, &other->siblings[i].dot))
 			return true;
 	return false;
 }
 
 static enum err narrow_cell(const struct narrowing *narrowing, const struct cell *held,
-			    const struct birth *other_birth)
+			    const struct cell *other)
 {
 	enum err e = ERR_OK;
 
-	for (size_t i = 0; !e && i < held->count; i++) {
-		const struct dot *dot = &held->siblings[i].dot;
-		const struct cell *other;
+	for (size_t i = 0; !e && other && i < held->count; i++) {
+		const struct sibling *sibling = &held->siblings[i];
 
-		if (!is_claimed_in_doubt(narrowing, dot))
-			continue;
-		other = birth_cell(other_birth, &held->id);
-		if (other && !cell_has(other, dot) && has_replaced_value(narrowing, held, other))
-			e = cut_before(narrowing, dot);
+		if (!cell_has(other, &sibling->dot) &&
+		    vector_has(narrowing->context->vector, &sibling->dot) &&
+		    has_replaced_value(narrowing, held, other, sibling->stamp))
+			e = cut_before(narrowing, &sibling->dot);
 	}
 	return e;
 }
@@ -80,20 +94,34 @@ enum err returned_writes_narrow(const struct side *holder, const struct state *s
 	const struct narrowing narrowing = {holder, state, context, room};
 	enum err e = ERR_OK;
 
-	for (size_t i = 0; !e && state->count && i < holder->state->count; i++) {
+	for (size_t i = 0; !e && i < holder->state->count; i++) {
 		const struct birth *held = &holder->state->births[i];
 		const struct birth *other = state_birth(state, &held->dot);
 
-		if (!other && is_claimed_in_doubt(&narrowing, &held->dot) &&
-		    has_replaced_birth(&narrowing))
+		if (!other && vector_has(context->vector, &held->dot) &&
+		    has_replaced_birth(&narrowing, held))
 			e = cut_before(&narrowing, &held->dot);
 		for (size_t j = 0; !e && other && j < held->count; j++)
-			e = narrow_cell(&narrowing, &held->cells[j], other);
+			e = narrow_cell(&narrowing, &held->cells[j],
+					birth_cell(other, &held->cells[j].id));
 	}
 	return e;
 }
 
 /* --- the others ------------------------------------------------------------------------------- */
+
+static bool is_doubted(const struct merge *merge, const struct dot *dot)
+{
+	const struct engine *engine = merge->engine;
+	const struct site *self = &engine->clock.self.site;
+
+	if (loss_record_is_doubted(merge->sender, dot))
+		return !loss_record_is_doubted(&merge->local, dot);
+	return merge->group == GROUP_CORE && dot->revision > engine->acked_at_start &&
+	       dot->revision <= engine->clock.begin &&
+	       !memcmp(&dot->actor.site, self, SITE_BYTES) &&
+	       has_other_incarnation(merge->sender, &merge->local, self);
+}
 
 static enum err find_doubted(const struct merge *merge, const struct birth *birth,
 			     struct vector *doubted)
@@ -104,8 +132,7 @@ static enum err find_doubted(const struct merge *merge, const struct birth *birt
 		for (size_t j = 0; !e && j < birth->cells[i].count; j++) {
 			const struct dot *dot = &birth->cells[i].siblings[j].dot;
 
-			if (loss_record_is_doubted(merge->sender, dot) &&
-			    !loss_record_is_doubted(&merge->local, dot))
+			if (is_doubted(merge, dot))
 				e = vector_add(doubted, &dot->actor, dot->revision, dot->revision);
 		}
 	return e;

@@ -10,6 +10,9 @@
  * - Otherwise, nothing tells a loss from a deletion.  The merge removes the value, so no deleted
  *   key returns, and the database that has returned saves it in its conflict journal.
  *
+ * Not every recovery has left such marks.  So a database that has returned also doubts its own
+ * unacknowledged writes if the peer knows an incarnation of this server that the database lacks.
+ *
  * Threads: the writer. */
 #ifndef SYNC_ENGINE_RECOVERY_RETURNED_WRITES_H
 #define SYNC_ENGINE_RECOVERY_RETURNED_WRITES_H

@@ -14,7 +14,7 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 from checks import eventually, happens, require  # noqa: E402
-from machines import PREFIX, TWIN, Member, encode, run_all, start_hub, status, values  # noqa: E402
+from machines import KEDGE, PREFIX, TWIN, Member, encode, old_program, run_all, start_hub, status, values  # noqa: E402
 from recovery import destroy, end_page, start  # noqa: E402
 
 FILES = "kedge.db", "kedge.db-wal"
@@ -207,6 +207,19 @@ def twice(outage):
     destroy(outage.victim.main, "SECOND-LOSS")
 
 
+def unmarked(outage):
+    """An earlier release recovers, and claims the lost writes. Only what provably was never applied is served."""
+    rows(outage)
+    for side in outage.victim, outage.peer:
+        side.main.program = old_program()
+        side.start()
+    outage.settle()
+    for side in outage.victim, outage.peer:
+        side.stop()
+        side.main.program = KEDGE
+    outage.kept.update({name: outage.served.pop(name) for name in ("created", "labelled")})
+
+
 def lost_values(outage):
     destroy(outage.victim.main, "DOOMED", whole_page=False)
 
@@ -340,7 +353,7 @@ def returns(site, where, loss, how):
         require(f"nothing is lost or revived: {outage.faults()}", False)
 
 
-LOSSES = "missing wal_only zeroed rows records accepted twice lost_values given_up older rolled_back".split()
+LOSSES = "missing wal_only zeroed rows records accepted twice unmarked lost_values given_up older rolled_back".split()
 RETURNS = "snapshot", "earlier", "files"
 PAIR_LOSSES = "missing", "rows", "older"
 ALL = [f"returns:{where}:{loss}:{how}" for where in ("site", "hub") for loss in LOSSES for how in RETURNS]
@@ -348,7 +361,7 @@ ALL += [f"returns:pair:{loss}:{how}" for loss in PAIR_LOSSES for how in (*RETURN
 ALL += [f"returns:{where}:{case}" for where in ("site", "hub")
         for case in ("older:former", "older:former_snapshot", "lost_values:donor", "rows:damaged")]
 QUICK = ["returns:" + case for case in """site:wal_only:files site:rows:snapshot site:twice:files site:lost_values:donor
-site:given_up:earlier hub:rows:files hub:lost_values:snapshot pair:rows:snapshot""".split()]
+site:unmarked:snapshot site:given_up:earlier hub:rows:files hub:lost_values:snapshot pair:rows:snapshot""".split()]
 
 if __name__ == "__main__":
     sys.exit(run_all(globals(), ALL if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK))
