@@ -653,7 +653,8 @@ static void check_keys_row(struct sim_site *site, const struct keys_row *row)
 
 static void check_all_keys(struct sim_site *site)
 {
-	struct keys_op op = {BYTES_LITERAL("\0"), BYTES_LITERAL("\0"), true, false};
+	struct keys_op op = {
+		.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0"), .values = true};
 	struct world *world = site->world;
 	struct store_keys *keys;
 	struct keys_row row;

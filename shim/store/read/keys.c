@@ -22,6 +22,7 @@ struct store_keys {
 	int64_t revision;
 	bool values;
 	bool allows_lost;
+	int64_t meta_after;
 	struct arena range; /* of end */
 	struct bytes end;
 
@@ -90,6 +91,7 @@ enum err store_keys_open(struct store_reader *reader, const struct keys_op *op,
 	keys->reader = reader;
 	keys->values = op->values;
 	keys->allows_lost = op->allows_lost;
+	keys->meta_after = op->meta_after;
 	arena_init(&keys->range, SIZE_MAX);
 	arena_init(&keys->slice, SIZE_MAX); /* KEYS_SLICE_BYTES and one row */
 	arena_init(&keys->one, SIZE_MAX);   /* one row */
@@ -125,6 +127,7 @@ static bool is_known(const struct index_pair *pair)
 static bool take_key(void *context, struct bytes key, const struct index_pair *pair)
 {
 	struct store_keys *keys = context;
+	struct keys_item *item;
 
 	if (keys->item_count == KEYS_SLICE_KEYS || keys->looked_at == KEYS_LOOKED_AT_MAX) {
 		keys->is_last = false;
@@ -132,8 +135,12 @@ static bool take_key(void *context, struct bytes key, const struct index_pair *p
 		return false;
 	}
 	keys->looked_at++;
-	if (is_known(pair))
-		keys->items[keys->item_count++] = (struct keys_item){key, *pair};
+	if (!is_known(pair))
+		return true;
+	item = &keys->items[keys->item_count++];
+	*item = (struct keys_item){key, *pair};
+	if (row_main(pair->newest.row) <= keys->meta_after)
+		item->pair.newest.has_meta = false;
 	return true;
 }
 

@@ -48,7 +48,8 @@ static enum err newest_definition(struct engine *engine, int64_t *ret_newest)
 	char from[RULES_TEXT_BYTES_MAX + sizeof(CRD_FOLDER)], end[sizeof(from)];
 	size_t size = (size_t)snprintf(from, sizeof(from), "%.*s" CRD_FOLDER, (int)registry.size,
 				       (const char *)registry.data);
-	struct keys_op op = {.key = bytes_of(from, size), .end = bytes_of(end, size)};
+	struct keys_op op = {
+		.key = bytes_of(from, size), .end = bytes_of(end, size), .meta_after = INT64_MAX};
 	struct store_keys *keys = NULL;
 	struct keys_row row;
 	bool found = true;

@@ -49,8 +49,10 @@ enum err survey_scan(struct engine *engine, struct bytes prefix, bool with_value
 		     survey_visit_fn *fn, void *context)
 {
 	uint8_t end[SPACE_NAME_BYTES];
-	const struct keys_op op = {
-		.key = prefix, .end = bytes_of(end, prefix.size), .values = with_values};
+	const struct keys_op op = {.key = prefix,
+				   .end = bytes_of(end, prefix.size),
+				   .values = with_values,
+				   .meta_after = with_values ? 0 : INT64_MAX};
 	struct store_keys *keys = NULL;
 	struct keys_row row;
 	bool found = true;

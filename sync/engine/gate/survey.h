@@ -51,7 +51,8 @@ enum err survey_services(struct survey *survey, struct engine *engine, struct ar
 
 /* The prefix of all keys of the key's resource, with its slash; empty if the key is no object. */
 struct bytes survey_resource_prefix(const struct scope *scope, struct bytes key);
-/* Calls `fn` for each key with a prefix that ends with a slash, until it returns false. */
+/* Calls `fn` for each key with a prefix that ends with a slash, until it returns false.  Without
+ * values, the rows have no meta either, and the scan reads only the index in memory. */
 typedef bool survey_visit_fn(void *context, const struct keys_row *row);
 enum err survey_scan(struct engine *engine, struct bytes prefix, bool with_values,
 		     survey_visit_fn *fn, void *context);

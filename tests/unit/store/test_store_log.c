@@ -60,6 +60,26 @@ static void test_a_visitor_ends_the_reading_with_its_error(void **state)
 	assert_int_equal(to, 6);
 }
 
+static enum err take_a_second(void *context, const struct log_row *row)
+{
+	(void)row;
+	((struct rig *)context)->now_ns += NS_PER_SECOND;
+	return ERR_OK;
+}
+
+static void test_a_brief_reading_ends_after_a_slow_row(void **state)
+{
+	struct rig *rig = *state;
+	struct log_op op = {.to = INT64_MAX, .rows_max = 100, .bytes_max = 100};
+	int64_t first = rig_put(rig, "k", "v"), last = rig_put(rig, "k", "v"), to;
+
+	assert_int_equal(store_log(rig->reader, &op, take_a_second, rig, &to), ERR_OK);
+	assert_int_equal(to, last);
+	op.is_brief = true;
+	assert_int_equal(store_log(rig->reader, &op, take_a_second, rig, &to), ERR_OK);
+	assert_int_equal(to, first);
+}
+
 struct seen_keys {
 	char keys[8];
 	size_t count;
@@ -363,7 +383,8 @@ static enum err write_keys(struct apply *apply, void *context)
 
 static int scan(struct rig *rig, const char *from, const char *end, bool values)
 {
-	struct keys_op op = {bytes_of_string(from), bytes_of_string(end), values, false};
+	struct keys_op op = {
+		.key = bytes_of_string(from), .end = bytes_of_string(end), .values = values};
 	struct store_keys *keys;
 	struct keys_row row;
 	int64_t revision;
@@ -400,6 +421,29 @@ static void test_a_scan_goes_through_all_slices_of_its_range(void **state)
 	assert_int_equal(scan(rig, "k0007", "", true), 1);
 	assert_int_equal(scan(rig, "k2", "", true), 0);
 	assert_int_equal(scan(rig, "k9", "k1", true), 0);
+}
+
+static void test_a_scan_reads_only_the_metas_above_a_revision(void **state)
+{
+	struct rig *rig = *state;
+	struct op op = {.kind = OP_APPLY, .in.apply = {write_keys, NULL}};
+
+	assert_int_equal(rig_do(rig, &op), ERR_OK);
+	for (int is_above = 0; is_above < 2; is_above++) {
+		const struct keys_op range = {.key = BYTES_LITERAL("k0007"),
+					      .meta_after = store_head(rig->store) - is_above};
+		struct store_keys *keys;
+		struct keys_row row;
+		int64_t revision;
+		bool found;
+
+		assert_int_equal(store_keys_open(rig->reader, &range, &keys, &revision), ERR_OK);
+		assert_int_equal(store_keys_next(keys, &row, &found), ERR_OK);
+		assert_true(found && row.live);
+		assert_int_equal(row.newest_revision, revision);
+		assert_int_equal(row.meta.size, is_above ? row.key.size : 0);
+		store_keys_close(keys);
+	}
 }
 
 /* --- jumps ----------------------------------------------------------------------------------- */
@@ -631,7 +675,8 @@ static void assert_meta(struct store_keys *keys, const char *key, const char *me
 
 static void assert_kinds(struct rig *rig)
 {
-	struct keys_op op = {BYTES_LITERAL("\0"), BYTES_LITERAL("\0"), true, false};
+	struct keys_op op = {
+		.key = BYTES_LITERAL("\0"), .end = BYTES_LITERAL("\0"), .values = true};
 	struct store_keys *keys;
 	int64_t revision;
 
@@ -688,6 +733,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 		TEST(test_a_visitor_ends_the_reading_with_its_error),
+		TEST(test_a_brief_reading_ends_after_a_slow_row),
 		TEST(test_a_reading_of_some_keys_passes_over_the_others),
 		TEST(test_a_reading_of_some_keys_looks_at_so_many_rows),
 		TEST(test_a_row_stays_as_it_is_while_its_visitor_reads_another),
@@ -695,6 +741,7 @@ int main(void)
 		TEST(test_a_row_that_is_gone_is_noticed),
 		TEST(test_impossible_numbers_are_noticed),
 		TEST(test_a_scan_goes_through_all_slices_of_its_range),
+		TEST(test_a_scan_reads_only_the_metas_above_a_revision),
 		TEST(test_a_jump_leaves_the_past_behind),
 		TEST(test_without_notes_all_that_is_compacted_counts_as_swept),
 		TEST(test_a_sweep_noted_too_high_is_done_again),

@@ -79,7 +79,8 @@ static void write_all(struct rig *rig)
 
 static void scan_once(struct store_reader *reader, bool values)
 {
-	struct keys_op op = {BYTES_LITERAL("k"), BYTES_LITERAL("l"), values, false};
+	struct keys_op op = {
+		.key = BYTES_LITERAL("k"), .end = BYTES_LITERAL("l"), .values = values};
 	struct store_keys *keys;
 	struct keys_row row;
 	char number[16];
