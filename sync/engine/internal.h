@@ -277,6 +277,10 @@ void peers_end(struct engine *engine);
  * (COMMON_ALL: nothing was, or is until then); nobody has seen a revision of it above `seen`. */
 #define COMMON_ALL INT64_MAX
 void heal_begin(struct engine *engine, int64_t common, int64_t seen, const char *why);
+/* The same after the peer's hello has shown that writes are lost. */
+struct memory;
+void heal_begin_lost(struct engine_peer *peer, const struct hello *hello,
+		     const struct memory *memory);
 extern const char heal_is_copy[]; /* a `why`: it goes on as a site of its own */
 /* Tells rows anew, and ends the heal. */
 void heal_go_on(struct engine *engine);

@@ -19,8 +19,11 @@ struct page {
 struct range_scan { /* a job that writes nothing, and only keeps the place of its pages */
 	struct job job;
 	struct pass *pass;
-	struct store_keys *keys;
+	struct store_keys *keys; /* NULL: the log is read */
 	pass_wants_fn *wants;
+	struct log_op log; /* the rows that are left */
+	struct log_hold *hold;
+	log_visit_fn *visit;
 	bool is_done;
 	struct list pages;
 };
@@ -159,21 +162,36 @@ static void send_last_pages(struct pass *pass, enum err e)
 
 /* --- ranges ----------------------------------------------------------------------------------- */
 
-static enum err read_slice(struct range_scan *scan)
+static enum err read_key(struct range_scan *scan)
 {
 	struct pass *pass = scan->pass;
-	struct scan_slice slice = scan_slice_begin(pass->engine);
+	struct keys_row row;
+	bool found = false;
+	enum err e = space_keys_next(&pass->engine->reader, scan->keys, &row, &found);
+
+	scan->is_done = !found;
+	if (!e && found && scan->wants(pass, &row) && !pass_add(pass, row.key))
+		return fault(ERR_NOMEM, "the keys of a pass");
+	return e;
+}
+
+static enum err read_log(struct range_scan *scan)
+{
+	const struct log_op op = scan->log;
+	enum err e =
+		space_log(&scan->job.engine->reader, &op, scan->visit, scan->pass, &scan->log.from);
+
+	scan->is_done = scan->log.from >= op.to;
+	return e;
+}
+
+static enum err read_slice(struct range_scan *scan)
+{
+	struct scan_slice slice = scan_slice_begin(scan->job.engine);
 	enum err e = ERR_OK;
 
-	while (!e && !scan->is_done && scan_slice_allows_read(&slice)) {
-		struct keys_row row;
-		bool found = false;
-
-		e = space_keys_next(&pass->engine->reader, scan->keys, &row, &found);
-		scan->is_done = !found;
-		if (!e && found && scan->wants(pass, &row) && !pass_add(pass, row.key))
-			e = fault(ERR_NOMEM, "the keys of a pass");
-	}
+	while (!e && !scan->is_done && scan_slice_allows_read(&slice))
+		e = scan->keys ? read_key(scan) : read_log(scan);
 	return e;
 }
 
@@ -197,6 +215,7 @@ static void scan_fini(struct job *job)
 	struct pass *pass = scan->pass;
 
 	store_keys_close(scan->keys);
+	store_hold_close(scan->hold);
 	jobs_free(&scan->pages);
 	if (pass->page)
 		job_free(&pass->page->job);
@@ -205,23 +224,50 @@ static void scan_fini(struct job *job)
 	pass_unref(pass);
 }
 
-enum err pass_add_range(struct pass *pass, struct bytes from, struct bytes end,
-			pass_wants_fn *wants)
+static struct range_scan *scan_new(struct pass *pass)
 {
 	static const struct job_steps steps = {.prepare = prepare_scan, .fini = scan_fini};
-	const struct keys_op op = {.key = from, .end = end};
 	struct range_scan *scan = job_new(pass->engine, &steps, sizeof(*scan));
-	int64_t revision;
 
 	assert(!pass->scan);
 	if (!scan)
-		return ERR_NOMEM;
+		return NULL;
 	scan->pass = pass;
-	scan->wants = wants;
 	list_init(&scan->pages);
 	pass->scan = scan;
 	pass->owners++;
+	return scan;
+}
+
+enum err pass_add_range(struct pass *pass, struct bytes from, struct bytes end,
+			pass_wants_fn *wants)
+{
+	const struct keys_op op = {.key = from, .end = end};
+	struct range_scan *scan = scan_new(pass);
+	int64_t revision;
+
+	if (!scan)
+		return ERR_NOMEM;
+	scan->wants = wants;
 	return space_keys_open(&pass->engine->reader, &op, &scan->keys, &revision);
+}
+
+enum err pass_add_log(struct pass *pass, int64_t from, int64_t to, log_visit_fn *visit)
+{
+	struct range_scan *scan = scan_new(pass);
+	enum err e = scan ? store_hold_open(pass->engine->store, &scan->hold) : ERR_NOMEM;
+
+	if (e)
+		return e;
+	store_hold_move(scan->hold, from);
+	scan->visit = visit;
+	scan->log = (struct log_op){.from = from,
+				    .to = to,
+				    .rows_max = SCAN_LOG_ROWS,
+				    .bytes_max = WINDOW_BYTES_DEFAULT,
+				    .no_values = true,
+				    .is_brief = true};
+	return ERR_OK;
 }
 
 void pass_end(struct pass *pass, enum err e)

@@ -31,7 +31,7 @@ struct pass {
 	const struct pass_steps *steps;
 	struct engine *engine;
 	struct page *page;	 /* the page that is being filled */
-	struct range_scan *scan; /* of pass_add_range(), while it is unfinished */
+	struct range_scan *scan; /* of a range or of the log, while it is unfinished */
 	unsigned owners;	 /* references from its pages and from the caller */
 	enum err failed;	 /* the first error of any page */
 	/* A scope that `end` has retired (stamper_end_before()); freed with the pass. */
@@ -48,6 +48,9 @@ bool pass_add(struct pass *pass, struct bytes key); /* false if memory runs out 
 typedef bool pass_wants_fn(const struct pass *pass, const struct keys_row *row);
 enum err pass_add_range(struct pass *pass, struct bytes from, struct bytes end,
 			pass_wants_fn *wants);
+/* The same for the log's rows in (from, to], without their values.  `visit` receives the pass as
+ * its context, and calls pass_add().  The rows are kept from now on. */
+enum err pass_add_log(struct pass *pass, int64_t from, int64_t to, log_visit_fn *visit);
 /* e: the result of adding the keys. */
 void pass_end(struct pass *pass, enum err e);
 

@@ -12,6 +12,7 @@
 #include "sync/engine/engine.h"
 
 #define SCAN_SLICE_MS 10
+#define SCAN_LOG_ROWS 32 /* in one read of the log; each row can be a read from the disk */
 #define SCAN_REPORT_MS 5000 /* between the messages that show a peer the progress of a scan */
 
 struct scan_slice {

@@ -13,9 +13,14 @@
  * The watermark file is of the old incarnation until 1. is durable: what it says may be the reason
  * for the new one, and a full disk may refuse it.  What clients write meanwhile is the old one's,
  * and in doubt (stamper.h). */
+#include "sync/engine/incarnation/horizon.h"
+#include "sync/engine/incarnation/memory.h"
+#include "sync/engine/incarnation/tag_search.h"
 #include "sync/engine/pass.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/engine/resync/rollback.h"
+
+#include <sys/param.h>
 
 const char heal_is_copy[] = "another running server has this site's identity";
 
@@ -29,9 +34,11 @@ struct begin_job {
 	struct claims known;
 	bool is_first;
 	bool is_clone;
-	bool voids_cursors; /* in peers' logs */
-	int64_t peer_seen;  /* 0: no peer has reported the rollback */
-	int64_t jump_to;    /* 0: not at all */
+	int64_t peer_seen;	   /* 0: no peer has reported the rollback */
+	int64_t jump_to;	   /* 0: not at all */
+	int64_t head;		   /* when the rollback was found */
+	struct tag_search *search; /* may still raise heal.common; or NULL */
+	struct site reporter;	   /* the peer whose points are searched for */
 };
 
 /* --- 2. the jump ------------------------------------------------------------------------------ */
@@ -69,14 +76,14 @@ static void jump(struct engine *engine, int64_t revision)
  * needs_barrier()), no cursor of before is good, and states are compared once.  Nor is one anywhere
  * when rows get other names of which peers may have heard: what they know by the old ones stands in
  * rows of theirs that were read here, when the site had it. */
-static bool voids_cursors(const struct engine *engine, int64_t common)
+static bool voids_cursors(const struct begin_job *job)
 {
-	return engine->config.star || common < store_settled(engine->store);
+	return !job->is_first && (job->job.engine->config.star || job->heal.common < job->head);
 }
 
 static void revise(const struct begin_job *job, struct peer_record *record)
 {
-	if (job->voids_cursors)
+	if (voids_cursors(job))
 		memset(record->cursors, 0, sizeof(record->cursors));
 }
 
@@ -91,11 +98,25 @@ static enum err forget_claims(struct begin_job *job)
 	return e ? e : claims_forget(claims, old, count, job->heal.common, &self, &job->known);
 }
 
+/* The agreed horizon becomes durable with the incarnation. */
+static bool finish_search(struct begin_job *job)
+{
+	if (!tag_search_continue(job->search, &job->heal.common))
+		return false;
+	tag_search_close(job->search);
+	job->search = NULL;
+	horizon_agree(job->job.engine, &job->reporter, job->heal.common);
+	return true;
+}
+
 static enum err prepare_begin(struct job *base)
 {
 	struct begin_job *job = container_of(base, struct begin_job, job);
 	const struct engine *engine = base->engine;
 
+	base->needs_slice = job->search && !finish_search(job);
+	if (base->needs_slice)
+		return ERR_OK;
 	job->records = arena_calloc(&base->arena, engine->record_count + 1, sizeof(*job->records));
 	if (!job->records)
 		return fault(ERR_NOMEM, "the records of %zu peers", engine->record_count);
@@ -112,7 +133,7 @@ static void revise_all(const struct begin_job *job)
 
 	for (size_t i = 0; i < engine->record_count; i++)
 		revise(job, &engine->records[i]);
-	if (!job->voids_cursors)
+	if (!voids_cursors(job))
 		return;
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);
@@ -211,6 +232,7 @@ static void begin_fini(struct job *base)
 	for (int group = 0; group < GROUPS; group++)
 		vector_fini(&job->steps[group].delta);
 	claims_fini(&job->known);
+	tag_search_close(job->search);
 }
 
 static const struct job_steps begin_steps = {
@@ -240,20 +262,20 @@ static void begin_first(struct engine *engine)
 /* Rows are told anew that `old` or a later incarnation wrote above the common revision.  What a
  * copy's incarnation wrote is its own, whichever of the two it is: a copy begins one before it
  * writes. */
-static void begin(struct engine *engine, const struct actor *old, int64_t common, int64_t seen,
-		  const char *why)
+static struct begin_job *begin_new(struct engine *engine, const struct actor *old, int64_t common,
+				   int64_t seen, const char *why)
 {
 	struct begin_job *job = job_new(engine, &begin_steps, sizeof(*job));
 	int64_t head = store_settled(engine->store);
 	struct site site;
 
 	if (!job)
-		return;
+		return NULL;
 	engine_notice(engine, NOTICE_INCARNATION, NULL, bytes_of(NULL, 0), why);
 	list_for_each (node, &engine->peers)
 		container_of(node, struct engine_peer, node)->is_ready = false;
 	job->is_clone = why == heal_is_copy;
-	job->voids_cursors = voids_cursors(engine, common);
+	job->head = head;
 	job->identity = *engine->stamper->identity;
 	draw_site(engine, &site);
 	if (job->is_clone)
@@ -264,17 +286,44 @@ static void begin(struct engine *engine, const struct actor *old, int64_t common
 	job->heal = (struct healing){.old = *old, .common = common};
 	job->peer_seen = engine->phase == PHASE_HEALING ? seen : 0;
 	job->jump_to = (seen > head ? seen : head) + INCARNATION_JUMP;
-	job_add(&job->job);
+	return job;
+}
+
+/* Returns NULL if the engine is already healing, or has ended. */
+static struct begin_job *enter_healing(struct engine *engine, int64_t common, int64_t seen,
+				       const char *why)
+{
+	if (!engine_is_ready(engine))
+		return NULL;
+	/* It found equal what gets other names, and would take over a vector with the old. */
+	ask_end(engine);
+	engine_enter(engine, PHASE_HEALING);
+	return begin_new(engine, &engine->clock.self, common, seen, why);
 }
 
 void heal_begin(struct engine *engine, int64_t common, int64_t seen, const char *why)
 {
-	if (!engine_is_ready(engine))
+	struct begin_job *job = enter_healing(engine, common, seen, why);
+
+	if (job)
+		job_add(&job->job);
+}
+
+void heal_begin_lost(struct engine_peer *peer, const struct hello *hello,
+		     const struct memory *memory)
+{
+	struct engine *engine = peer->engine;
+	struct begin_job *job;
+
+	horizon_agree(engine, &peer->actor.site, memory->common);
+	job = enter_healing(engine, memory->common, memory->seen,
+			    "a peer has writes of this server that are missing from its database");
+	if (!job)
 		return;
-	/* It found equal what gets other names, and would take over a vector with the old. */
-	ask_end(engine);
-	engine_enter(engine, PHASE_HEALING);
-	begin(engine, &engine->clock.self, common, seen, why);
+	job->reporter = peer->actor.site;
+	if (memory->needs_search)
+		job->search = tag_search_open(engine, hello, memory->common);
+	job_add(&job->job);
 }
 
 /* --- the start -------------------------------------------------------------------------------- */
@@ -315,12 +364,6 @@ static const char *suspicion(const struct engine *engine, const struct watermark
 	return NULL;
 }
 
-static void raise_to(int64_t *revision, int64_t other)
-{
-	if (other > *revision)
-		*revision = other;
-}
-
 /* The newest revision that this engine's own records mention. */
 static int64_t newest_recorded(const struct engine *engine)
 {
@@ -329,19 +372,21 @@ static int64_t newest_recorded(const struct engine *engine)
 	for (int group = 0; group < GROUPS; group++) {
 		const struct group_clock *clock = &engine->clock.groups[group];
 
-		raise_to(&newest, clock->base_revision);
+		newest = MAX(newest, clock->base_revision);
 		if (clock->count)
-			raise_to(&newest, clock->steps[clock->count - 1].last);
+			newest = MAX(newest, clock->steps[clock->count - 1].last);
 		for (size_t i = 0; i < engine->record_count; i++)
-			raise_to(&newest, engine->records[i].acked[group]);
+			newest = MAX(newest, engine->records[i].acked[group]);
 	}
 	return newest;
 }
 
-/* The newest revision at which this engine provably had the store: in its records or its rows. */
+/* The newest revision at which this engine provably had the store: in its records or its rows.
+ * Only the rows above the records are read, which no peer has acknowledged. */
 static enum err find_newest_own(struct engine *engine, int64_t *ret_revision)
 {
-	const struct keys_op op = {.key = PASS_ALL, .end = PASS_ALL};
+	const struct keys_op op = {
+		.key = PASS_ALL, .end = PASS_ALL, .meta_after = newest_recorded(engine)};
 	struct store_keys *keys = NULL;
 	struct keys_row row;
 	enum group group;
@@ -349,12 +394,12 @@ static enum err find_newest_own(struct engine *engine, int64_t *ret_revision)
 	int64_t head;
 	enum err e = space_keys_open(&engine->reader, &op, &keys, &head);
 
-	*ret_revision = newest_recorded(engine);
+	*ret_revision = op.meta_after;
 	while (!e && found) {
 		e = space_keys_next(&engine->reader, keys, &row, &found);
 		if (!e && found && row.meta.size &&
 		    scope_tells(engine->stamper->scope, row.key, row.meta, &group))
-			raise_to(ret_revision, row.newest_revision);
+			*ret_revision = MAX(*ret_revision, row.newest_revision);
 	}
 	store_keys_close(keys);
 	return e;
@@ -389,6 +434,7 @@ static enum err own_end(struct engine *engine, int64_t *ret_end)
 static void begin_again(struct engine *engine, int64_t seen, int64_t doubt_from, const char *why)
 {
 	struct actor old = engine->heal.old.incarnation ? engine->heal.old : engine->clock.self;
+	struct begin_job *job;
 	int64_t common;
 	enum err e = own_end(engine, &common);
 
@@ -401,7 +447,9 @@ static void begin_again(struct engine *engine, int64_t seen, int64_t doubt_from,
 	if (doubt_from && doubt_from <= common)
 		common = doubt_from - 1;
 	engine->stamper->doubt_from = common + 1;
-	begin(engine, &old, common, seen, why);
+	job = begin_new(engine, &old, common, seen, why);
+	if (job)
+		job_add(&job->job);
 }
 
 /* A follower's watermark says that the other member has continued this history.  That is not true

@@ -215,7 +215,6 @@ void heal_go_on(struct engine *engine)
 	if (!e && engine->heal.common < engine->heal.end)
 		e = engine->heal.common < store_swept(engine->store)
 			    ? pass_add_range(pass, PASS_ALL, PASS_ALL, is_told)
-			    : space_log_all(&engine->reader, engine->heal.common, engine->heal.end,
-					    visit_log, pass, NULL);
+			    : pass_add_log(pass, engine->heal.common, engine->heal.end, visit_log);
 	pass_end(pass, e);
 }

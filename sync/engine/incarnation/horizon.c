@@ -55,9 +55,9 @@ void horizon_close(struct engine *engine)
 	job_add(&job->job);
 }
 
-void horizon_agree(struct engine_peer *peer, int64_t common)
+void horizon_agree(struct engine *engine, const struct site *peer, int64_t common)
 {
-	struct peer_record *record = peer_record_of(peer->engine, &peer->actor.site);
+	struct peer_record *record = peer_record_of(engine, peer);
 
 	if (record->horizon < common)
 		record->horizon = common;

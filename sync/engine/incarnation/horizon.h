@@ -19,7 +19,7 @@
 /* Before anything is written in this life. */
 void horizon_close(struct engine *engine);
 /* The peer and this site have found that their histories are one up to the revision. */
-void horizon_agree(struct engine_peer *peer, int64_t common);
+void horizon_agree(struct engine *engine, const struct site *peer, int64_t common);
 /* Whether the peer may be told of the log; makes it so, which takes a commit. */
 bool horizon_open(struct engine_peer *peer);
 

@@ -283,53 +283,6 @@ static void raise_to_proofs(struct engine *engine, const struct hello *hello, in
 			*common = proof.revision;
 }
 
-/* --- points that the current rows prove ------------------------------------------------------- */
-
-static void raise_to_tag(const struct engine *engine, const struct hello *hello, uint64_t tag,
-			 int64_t *common)
-{
-	struct wire proofs = wire_of(hello->proofs);
-	struct chain_point proof;
-
-	for (size_t i = 0; i < PROOFS_MAX && proofs_next(&proofs, &proof); i++)
-		if (proof.hash == tag && tag > CHAIN_OF_NO_ROW &&
-		    is_usable(engine, &proof, *common))
-			*common = proof.revision;
-	for (size_t i = 0; i < hello->point_count; i++) {
-		const struct chain_point *point = &hello->points[i];
-
-		if (point->hash == tag && tag > CHAIN_OF_NO_ROW && point->revision > *common &&
-		    point->revision <= memory_cursor_end(engine, point->incarnation))
-			*common = point->revision;
-	}
-}
-
-/* A hub on etcd has no log from before it took the site over, but each key's row has kept its tag.
- * A tag covers the row's revision, so it proves a point just as a row of the log does.  Without
- * this proof, a second restore of one snapshot would send writes again that the site has, and
- * thereby undo their deletion.  An error only leaves points unproven. */
-static void raise_to_rows(struct engine *engine, const struct hello *hello, int64_t *common)
-{
-	const struct keys_op op = {.key = bytes_of("\0", 1), .end = bytes_of("\0", 1)};
-	struct store_keys *keys = NULL;
-	struct keys_row row;
-	struct row_meta meta;
-	struct arena arena;
-	bool found = true;
-	int64_t head;
-	enum err e = space_keys_open(&engine->reader, &op, &keys, &head);
-
-	arena_init(&arena, KEY_ARENA_BYTES);
-	while (!e && !(e = space_keys_next(&engine->reader, keys, &row, &found)) && found) {
-		arena_reset(&arena);
-		if (row.meta.size && (engine->config.one_change || row.newest_revision > *common) &&
-		    !row_meta_decode(row.meta, &arena, &meta))
-			raise_to_tag(engine, hello, meta.tag, common);
-	}
-	arena_fini(&arena);
-	store_keys_close(keys);
-}
-
 struct memory memory_compare(struct engine *engine, const struct hello *hello)
 {
 	struct comparing comparing = {engine, hello, told_to(engine, hello),
@@ -359,9 +312,8 @@ struct memory memory_compare(struct engine *engine, const struct hello *hello)
 		memory.is_lost = false;
 	if (memory.is_lost)
 		raise_to_proofs(engine, hello, &memory.common);
-	if (memory.is_lost &&
-	    (engine->config.one_change || memory.common < store_swept(engine->store)))
-		raise_to_rows(engine, hello, &memory.common);
+	memory.needs_search = memory.is_lost && (engine->config.one_change ||
+						 memory.common < store_swept(engine->store));
 	if (memory.common > head)
 		memory.common = head;
 	return memory;

@@ -14,7 +14,7 @@
  * comparison that broke off are in no vector.
  *
  * Threads: the engine's.  Reads the log for each point, some 32 rows at most.  After a rollback,
- * it also reads a row for each proof (proofs.h), and may read all keys. */
+ * it also reads a row for each proof (proofs.h). */
 #ifndef SYNC_ENGINE_MEMORY_H
 #define SYNC_ENGINE_MEMORY_H
 
@@ -22,8 +22,9 @@
 
 struct memory {
 	bool is_lost;
-	int64_t common; /* up to here both are one */
-	int64_t seen;	/* no revision above it was ever heard of */
+	bool needs_search; /* The log lacks rows that could raise `common` (tag_search.h). */
+	int64_t common;	   /* up to here both are one */
+	int64_t seen;	   /* no revision above it was ever heard of */
 };
 
 struct memory memory_compare(struct engine *engine, const struct hello *hello);

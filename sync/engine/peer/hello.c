@@ -11,7 +11,6 @@
 #include "sync/engine/decision/site_holds.h"
 #include "sync/engine/gate/after_cut.h"
 #include "sync/engine/gate/gated.h"
-#include "sync/engine/incarnation/horizon.h"
 #include "sync/engine/incarnation/memory.h"
 #include "sync/engine/incarnation/proofs.h"
 #include "sync/engine/peer/edit_merging.h"
@@ -362,9 +361,7 @@ static void answer_came(struct engine_peer *peer, const struct hello *hello)
 	int64_t end = memory_cursor_end(engine, hello->cursor_incarnation);
 
 	if (memory.is_lost && !mistake(&engine->config.ledger, MISTAKE_NO_BUMP)) {
-		horizon_agree(peer, memory.common); /* durable with the incarnation */
-		heal_begin(engine, memory.common, memory.seen,
-			   "a peer has writes of this server that are missing from its database");
+		heal_begin_lost(peer, hello, &memory);
 		return;
 	}
 	peer->is_ready = true;

@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #define SNAPSHOT_BYTES_MAX (512 * MIB) /* of the keys alone */
-#define LOG_READ_ROWS 32 /* at a time; each row can be a read from the disk */
 
 static void note_row(struct snapshot *snapshot, const struct keys_row *row, uint64_t tag)
 {
@@ -108,9 +107,10 @@ static enum err note_deletions(struct snapshot *snapshot)
 {
 	struct engine *engine = snapshot->engine;
 	struct log_op op = {.to = snapshot->revision,
-			    .rows_max = LOG_READ_ROWS,
+			    .rows_max = SCAN_LOG_ROWS,
 			    .bytes_max = WINDOW_BYTES_DEFAULT,
-			    .no_values = true};
+			    .no_values = true,
+			    .is_brief = true};
 	enum err e = ERR_OK;
 
 	op.from = MAX(snapshot->log_read_to, store_swept(engine->store));

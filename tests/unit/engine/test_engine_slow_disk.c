@@ -427,6 +427,87 @@ static void test_a_change_of_the_rules_scans_in_slices_while_changes_are_sent(vo
 	assert_int_equal(site->engine->show, SHOW_DONE);
 }
 
+/* --- a new incarnation ------------------------------------------------------------------------ */
+
+static void test_the_log_is_read_in_slices_and_outlasts_a_compaction(void **state)
+{
+	int64_t common = store_head(site->store);
+
+	(void)state;
+	fill(site);
+	slow_down(site);
+	heal_begin(site->engine, common, store_head(site->store), "a test");
+	store_hold_move(site->engine->hold, common);
+	while (rig_step(&rig) || site->engine->running)
+		continue;
+	assert_true(site->engine->is_job_scanning);
+	store_hold_move(site->engine->hold, INT64_MAX);
+	rig_put(site, key_of(0), "new");
+	rig_compact(site);
+	pass_seconds(SCAN_S);
+	assert_true(engine_is_ready(site->engine));
+	rig_connect(&rig, HUB, SITE);
+	rig_settle(&rig);
+	rig_expect_equal(&rig);
+}
+
+/* The hub's image has a write that the site receives and deletes later.  After the rollback, only
+ * the tag of that row, which is the last one in the scan, proves that the site has received it. */
+static void roll_back_slow_hub(void)
+{
+	char image[sizeof(hub->dir) + 8];
+
+	snprintf(image, sizeof(image), "%s.image", hub->dir);
+	hub->config.hold_revisions = 1;
+	fill(hub);
+	rig_connect(&rig, HUB, SITE);
+	rig_settle(&rig);
+	disconnect();
+	rig_put(hub, key_of(KEYS), "deleted later");
+	rig_stop(hub);
+	rig_copy_folder(hub->dir, image);
+	rig_start(hub);
+	rig_connect(&rig, HUB, SITE);
+	rig_settle(&rig);
+	rig_delete(site, key_of(KEYS));
+	for (int i = 0; i < 2 * POINTS_MAX; i++) {
+		rig_put(hub, key_of(0), i % 2 ? "odd" : "even");
+		rig_settle(&rig);
+	}
+	disconnect();
+	rig_stop(hub);
+	rig_copy_folder(image, hub->dir);
+	rig_remove_folder(image);
+	rig_start(hub);
+	for (int i = 0; i < 3; i++)
+		rig_put(hub, key_of(1), "after the rollback");
+	pass_seconds(1);
+	rig_compact(hub);
+	slow_down(hub);
+}
+
+static void test_the_search_for_tags_continues_across_short_connections(void **state)
+{
+	uint32_t incarnation;
+
+	(void)state;
+	roll_back_slow_hub();
+	incarnation = engine_self(hub->engine).incarnation;
+	rig_connect(&rig, HUB, SITE);
+	for (int seconds = 0; seconds < SCAN_S; seconds += 20) {
+		if (seconds < KEYS / 2)
+			assert_int_equal(engine_self(hub->engine).incarnation, incarnation);
+		pass_seconds(18);
+		reconnect();
+	}
+	assert_int_not_equal(engine_self(hub->engine).incarnation, incarnation);
+	hub->engine->config.slice_reads = 0;
+	rig_settle(&rig);
+	assert_null(rig_get(site, key_of(KEYS)));
+	assert_string_equal(rig_get(site, key_of(1)), "after the rollback");
+	rig_expect_equal(&rig);
+}
+
 /* --- a peer that is stuck --------------------------------------------------------------------- */
 
 static void test_a_scan_that_stops_is_a_stall_and_is_requested_again(void **state)
@@ -475,6 +556,8 @@ int main(void)
 		SLOW(test_repeated_writes_of_one_key_do_not_end_a_scan),
 		SLOW(test_changes_replicate_during_a_periodic_comparison),
 		SLOW(test_a_change_of_the_rules_scans_in_slices_while_changes_are_sent),
+		SLOW(test_the_log_is_read_in_slices_and_outlasts_a_compaction),
+		SLOW(test_the_search_for_tags_continues_across_short_connections),
 		SLOW(test_a_scan_that_stops_is_a_stall_and_is_requested_again),
 		SLOW(test_a_silent_peer_gets_twice_the_time_with_each_request),
 	};
