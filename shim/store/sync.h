@@ -128,6 +128,7 @@ struct log_op {
 	size_t rows_max;
 	size_t bytes_max; /* keys, values and metas */
 	bool no_values;	  /* value.data is NULL, its size is known: long values cost no reading */
+	bool is_brief;	  /* Time is a limit too (read_deadline.h). */
 	/* Only rows of keys in the range (see range_contains()), and only those count for the
 	 * limits; of the others the key is read at most.  An empty key: all rows. */
 	struct bytes key;
@@ -171,6 +172,9 @@ struct keys_op {
 	struct bytes end;
 	bool values;	  /* wanted; else value.data is NULL */
 	bool allows_lost; /* A placeholder sets is_lost instead of causing an error. */
+	/* A key whose newest row is not above this revision is shown with an empty meta.  Without
+	 * `values`, such a key comes from the index alone, and costs no read of the disk. */
+	int64_t meta_after;
 };
 
 /* One key that is visible and alive, or of which sync knows something. */

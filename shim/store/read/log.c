@@ -2,6 +2,7 @@
 /* log.c - the log as sync reads it: by revision, down to where the sweep has been. */
 #include "shim/base/background.h"
 #include "shim/store/read/keyrow.h"
+#include "shim/store/read/read_deadline.h"
 
 #include <stdlib.h>
 
@@ -58,6 +59,7 @@ struct reading {
 	int64_t revision; /* of the last row; 0: none yet */
 	size_t rows;
 	size_t bytes;
+	struct read_deadline deadline; /* if the op is brief */
 };
 
 static enum err visit(struct reading *reading, const struct row *row)
@@ -85,7 +87,10 @@ static enum err visit(struct reading *reading, const struct row *row)
 
 static bool is_full(const struct reading *reading)
 {
-	return reading->rows >= reading->op->rows_max || reading->bytes >= reading->op->bytes_max;
+	const struct log_op *op = reading->op;
+
+	return reading->rows >= op->rows_max || reading->bytes >= op->bytes_max ||
+	       (op->is_brief && read_deadline_has_passed(&reading->deadline));
 }
 
 /* Another revision begins and the limits are reached. */
@@ -254,6 +259,8 @@ enum err store_log(struct store_reader *reader, const struct log_op *op, log_vis
 
 	if (e)
 		return e;
+	if (op->is_brief)
+		reading.deadline = read_deadline_begin(reader->store->config.clock);
 	if (to <= from)
 		to = from;
 	else
