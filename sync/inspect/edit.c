@@ -171,6 +171,11 @@ enum err edit_join(const struct column *columns, size_t count, struct arena *are
 	}
 	if (!typed || !named)
 		return ERR_MALFORMED;
+	/* The journal has no entry for the type of an opaque value. */
+	if (kept == 1) {
+		*ret_value = sorted[0].bytes;
+		return ERR_OK;
+	}
 	qsort(sorted, kept, sizeof(*sorted), compare_columns);
 	return object_splice(sorted, kept, arena, ret_value);
 }

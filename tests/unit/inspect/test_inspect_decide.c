@@ -229,6 +229,7 @@ static void test_what_a_delete_did_not_see_can_be_had_back(void **state)
 static void test_who_deleted_keeps_what_it_did_not_see(void **state)
 {
 	static const char key[] = "/registry/configmaps/shop/plain";
+	char id[40], question[100];
 
 	(void)state;
 	begin();
@@ -242,6 +243,12 @@ static void test_who_deleted_keeps_what_it_did_not_see(void **state)
 	ask(BERLIN, "conflicts list --all");
 	says_row("superseded configmaps/shop/plain the whole value");
 	says_not("apiVersion and kind"); /* it has none */
+	ask(BERLIN, "conflicts show configmaps/shop/plain --output json");
+	closed_id_of("the whole value", id);
+	snprintf(question, sizeof(question), "conflicts restore %s", id);
+	ask(BERLIN, question);
+	rig_settle(&rig);
+	assert_string_equal(rig_get(&rig.sites[HUB], key), "b");
 	end();
 }
 
