@@ -146,12 +146,14 @@ static bool hub_is_briefly_away(const struct pair_status *status)
 }
 
 /* kedge.db.former-N may be a deleted database that no start has used.  A stale member that has keys
- * may have got that database back already, and then only lacks a promotion. */
+ * may have got that database back already, and then only lacks a promotion.  After a restore, it is
+ * the database that the operator has replaced. */
 static void advise_former(const struct program *program, const struct pair_condition *condition,
 			  char *remedy, size_t remedy_bytes)
 {
 	const char *data_dir = program->config.data_dir;
 	const int number = set_aside_usage(data_dir, INSTALL_FORMER_KIND).newest;
+	const bool is_restored = store_restored(program->store) && !store_moved(program->store);
 	char name[NAME_MAX], first[256] = "";
 	struct store_stats stats;
 
@@ -162,7 +164,7 @@ static void advise_former(const struct program *program, const struct pair_condi
 			 "If you have put back the database that this member saved, as in the"
 			 " manual's how-to/repair-data.md, run `kedge pair promote --force`."
 			 " Otherwise: ");
-	else if (user_path_exists(PATH_IN(PATH_IN(data_dir, name), STORE_DB_NAME)))
+	else if (!is_restored && user_path_exists(PATH_IN(PATH_IN(data_dir, name), STORE_DB_NAME)))
 		snprintf(first, sizeof(first),
 			 "First check whether `%.40s` in the data directory is the lost database."
 			 " The manual's how-to/repair-data.md says how to use it. ",
