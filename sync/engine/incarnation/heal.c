@@ -405,6 +405,13 @@ static enum err find_newest_own(struct engine *engine, int64_t *ret_revision)
 	return e;
 }
 
+/* A twin that a restored hub has created later has nothing to do with that restore. */
+static bool began_after(const struct engine *engine, int64_t restored)
+{
+	return engine->stamper->identity->count == 1 && !engine->recovery.groups &&
+	       newest_recorded(engine) > restored;
+}
+
 /* Finds the last revision that the old incarnation may claim.  Its vector must not include a
  * revision that it may have used for another write, or its peers would drop that write as
  * superseded.  A restore records where its snapshot ended.  That record counts until an incarnation
@@ -417,7 +424,8 @@ static enum err own_end(struct engine *engine, int64_t *ret_end)
 {
 	int64_t restored = store_restored(engine->store);
 	int64_t whole = engine->clock.groups[GROUP_CORE].base_revision;
-	bool is_marked = restored > engine->clock.begin && restored >= whole;
+	bool is_marked = restored > engine->clock.begin && restored >= whole &&
+			 !began_after(engine, restored);
 	int64_t newest;
 	enum err e;
 
