@@ -68,10 +68,15 @@ static void observe(struct sim_site *site, const struct log_row *row)
 	const struct bytes *shown = row->invisible   ? held->live ? &held->value : NULL
 				    : row->tombstone ? NULL
 						     : &row->value;
-	struct reading reading;
+	struct reading reading = {0};
 
 	if (!row->invisible)
 		site_add_event(site, row->revision, row->key, row->tombstone, row->value);
+	site->now.head = row->revision;
+	if (!site->world->keys[key].travels) { /* A twin records such writes too. */
+		hold(held, row, &reading);
+		return;
+	}
 	read_state(site, key, row, shown, !row->merged, &reading);
 	removal_note_row(site, key, row, &reading);
 	if (row->merged)
@@ -79,7 +84,6 @@ static void observe(struct sim_site *site, const struct log_row *row)
 	else
 		note_write(site, key, row, &reading);
 	hold(held, row, &reading);
-	site->now.head = row->revision;
 }
 
 void etcd_observe(struct sim_site *site)

@@ -158,9 +158,21 @@ static void drop_backup(struct sim_site *hub)
 	site_drop_images(hub->host);
 }
 
+/* Returns 0 unless the site's current machine is the one that acknowledged last. */
 static int64_t acked_of(const struct sim_site *hub)
 {
-	return hub->engine->record_count == 1 ? hub->engine->records[0].acked[GROUP_CORE] : 0;
+	const struct site *machine = &hub->world->sites[hub->circle]->self.site;
+	int64_t own = 0, others = 0;
+
+	for (size_t i = 0; i < hub->engine->record_count; i++) {
+		const struct peer_record *record = &hub->engine->records[i];
+
+		if (!memcmp(&record->site, machine, SITE_BYTES))
+			own = record->acked[GROUP_CORE];
+		else if (record->acked[GROUP_CORE] > others)
+			others = record->acked[GROUP_CORE];
+	}
+	return own >= others ? own : 0;
 }
 
 /* Whether a client of the hub ended an object of the key after the revision.  `among` limits the
