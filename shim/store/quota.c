@@ -6,14 +6,17 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* Shares of the quota. */
-#define MARGIN_SHARE 20
-#define LARGE_WRITE_SHARE 8
-#define GOAL_SHARE 4 /* is free after a compaction, which also ends KedgeDatabaseAlmostFull */
+#define ALARM_SHARE 40	/* While so much is free, no write raises the alarm of a managed store. */
+#define MARGIN_SHARE 20 /* ends the alarm */
+#define GOAL_SHARE 4	/* is free after a compaction, which also ends KedgeDatabaseAlmostFull */
+/* Long enough for the newest history to become old enough for a compaction. */
+#define REQUEST_NS (30 * NS_PER_SECOND)
 
-static_assert(GOAL_SHARE * (MARGIN_SHARE + LARGE_WRITE_SHARE) <= MARGIN_SHARE * LARGE_WRITE_SHARE,
-	      "the goal includes the margin and the refused write");
+static_assert(ALARM_SHARE > MARGIN_SHARE && MARGIN_SHARE > GOAL_SHARE,
+	      "the alarm ends with more room than it begins with, so it does not flap");
 
 /* --- what counts ------------------------------------------------------------------------------ */
 
@@ -61,16 +64,43 @@ static bool has_free(const struct store *store, int64_t bytes)
 
 bool quota_has_margin(const struct store *store)
 {
-	return has_free(store, store->quota_bytes / MARGIN_SHARE +
-				       atomic_load(&store->quota.refused_bytes));
+	return has_free(store, store->quota_bytes / MARGIN_SHARE);
+}
+
+static bool lacks_goal(const struct store *store, int64_t extra_bytes)
+{
+	int64_t free_bytes = store->quota_bytes - atomic_load(&store->in_use_bytes);
+
+	return store->quota_bytes > 0 &&
+	       free_bytes - extra_bytes <= store->quota_bytes / GOAL_SHARE &&
+	       quota_is_managed(store);
+}
+
+bool quota_has_goal(const struct store *store)
+{
+	return !lacks_goal(store, 0);
+}
+
+/* Returns 0 if there is no current request. */
+static int64_t requested_bytes(const struct store *store)
+{
+	int64_t until_ns = atomic_load(&store->quota.request_until_ns);
+
+	return until_ns && clock_now_ns(store->config.clock) < until_ns
+		       ? atomic_load(&store->quota.requested_bytes)
+		       : 0;
+}
+
+bool quota_has_request(const struct store *store)
+{
+	int64_t bytes = requested_bytes(store);
+
+	return bytes && lacks_goal(store, bytes);
 }
 
 bool store_is_short_of_quota(const struct store *store)
 {
-	int64_t free_bytes = store->quota_bytes - atomic_load(&store->in_use_bytes);
-
-	return store->quota_bytes > 0 && free_bytes <= store->quota_bytes / GOAL_SHARE &&
-	       quota_is_managed(store);
+	return lacks_goal(store, requested_bytes(store));
 }
 
 bool quota_is_reclaiming(const struct store *store)
@@ -100,18 +130,12 @@ static void submit_alarm(struct store *store, enum alarm alarm)
 }
 
 /* Sets the alarm in memory.  The caller that sets it first asks the writer to store it. */
-static void raise_quota_alarm(struct store *store, int64_t cost_bytes)
+static void raise_quota_alarm(struct store *store)
 {
 	const unsigned bit = 1u << ALARM_NOSPACE;
 
-	if (cost_bytes > store->quota_bytes / LARGE_WRITE_SHARE && quota_is_managed(store)) {
-		if (quota_has_margin(store))
-			return;
-		cost_bytes = 0;
-	}
 	if (atomic_fetch_or(&store->alarms, bit) & bit)
 		return;
-	atomic_store(&store->quota.refused_bytes, cost_bytes);
 	atomic_store(&store->quota.is_alarm_manual, false); /* A client's op may have failed. */
 	obstacle_tell(store);
 	submit_alarm(store, ALARM_NOSPACE);
@@ -122,6 +146,30 @@ static void raise_disk_alarm(struct store *store)
 {
 	if (obstacle_note_full_disk(store))
 		submit_alarm(store, ALARM_NONE);
+}
+
+/* The op changes nothing.  It wakes the writer, which then compacts. */
+void store_request_room(struct store *store, int64_t bytes)
+{
+	bool had_request = quota_has_request(store);
+
+	/* No compaction can make room for more than the quota. */
+	if (bytes >= store->quota_bytes || store->config.quota.keeps_history ||
+	    (had_request && bytes < requested_bytes(store)))
+		return;
+	atomic_store(&store->quota.requested_bytes, MAX(bytes, 1));
+	atomic_store(&store->quota.request_until_ns,
+		     clock_now_ns(store->config.clock) + REQUEST_NS);
+	if (!had_request && quota_has_request(store))
+		submit_alarm(store, ALARM_NONE);
+}
+
+static void note_refused(struct store *store, int64_t cost_bytes)
+{
+	if (quota_is_managed(store) && has_free(store, store->quota_bytes / ALARM_SHARE))
+		store_request_room(store, cost_bytes);
+	else
+		raise_quota_alarm(store);
 }
 
 /* --- checks ----------------------------------------------------------------------------------- */
@@ -154,7 +202,7 @@ enum err store_quota_check(struct store *store, int64_t cost_bytes)
 		return ERR_OK;
 	/* The size of the file settles nearly all checks without a look at the index. */
 	if (cost_bytes >= store->quota_bytes - file_bytes && !has_free(store, cost_bytes))
-		raise_quota_alarm(store, cost_bytes);
+		note_refused(store, cost_bytes);
 	else if (!disk_has_room(store, cost_bytes))
 		raise_disk_alarm(store);
 	else

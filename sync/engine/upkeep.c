@@ -92,7 +92,7 @@ bool engine_may_hold_log(struct store *store)
 	struct store_stats stats;
 
 	store_stats(store, &stats);
-	return !growth_is_limited(&room) &&
+	return !growth_is_limited(&room) && !store_is_short_of_quota(store) &&
 	       (stats.quota_bytes <= 0 || stats.in_use_bytes < stats.quota_bytes / LOG_HOLD_SHARE);
 }
 

@@ -69,7 +69,6 @@ void writer_publish(struct writer *writer)
 	atomic_fetch_and(&store->alarms, ~batch->alarms_cleared);
 	if (batch->alarms_cleared & 1u << ALARM_NOSPACE) {
 		atomic_store(&store->obstacle.is_disk_full, false);
-		atomic_store(&store->quota.refused_bytes, 0);
 		atomic_store(&store->quota.is_alarm_manual, false);
 	}
 	store->live_sum = batch->live_sum;

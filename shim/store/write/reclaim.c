@@ -72,9 +72,10 @@ static void compact_oldest(struct reclaimer *reclaimer)
 
 /* --- steps ------------------------------------------------------------------------------------ */
 
+/* The sender of a request reports its own wait. */
 static void note_exhausted(struct reclaimer *reclaimer)
 {
-	if (!reclaimer->is_exhausted)
+	if (!reclaimer->is_exhausted && reclaimer->cause == RECLAIM_FOR_ALARM)
 		log_error("the current data fills the quota, so compaction cannot make room. "
 			  "Delete objects, or raise quota-backend-bytes",
 			  LOG_INT("used-bytes", quota_used_bytes(reclaimer->store)));
@@ -96,10 +97,11 @@ static void step(struct reclaimer *reclaimer)
 	const struct store *store = reclaimer->store;
 	bool is_held = sweeper_pending(reclaimer->sweeper);
 	bool may_compact = !is_held && !store->config.quota.keeps_history;
-	bool has_history = oldest_revision(store) < reclaimer->alarm_head;
+	bool has_history = oldest_revision(store) < reclaimer->cause_head;
+	bool has_room =
+		quota_has_goal(store) || (!(may_compact && has_history) && quota_has_margin(store));
 
-	if (!store_is_short_of_quota(store) ||
-	    (!(may_compact && has_history) && quota_has_margin(store))) {
+	if (reclaimer->cause == RECLAIM_FOR_ALARM && has_room) {
 		clear_alarm(reclaimer);
 	} else if (is_held) {
 		release_watchers(store);
@@ -110,11 +112,17 @@ static void step(struct reclaimer *reclaimer)
 	}
 }
 
+static int64_t kept_ns(const struct reclaimer *reclaimer)
+{
+	if (!reclaimer->is_exhausted)
+		return RECLAIM_AGE_NS;
+	return reclaimer->cause == RECLAIM_FOR_ALARM ? RECLAIM_EXHAUSTED_AGE_NS
+						     : RECLAIM_REQUEST_AGE_NS;
+}
+
 static void age_history(struct reclaimer *reclaimer, int64_t now)
 {
-	int64_t age_ns = reclaimer->is_exhausted ? RECLAIM_EXHAUSTED_AGE_NS : RECLAIM_AGE_NS;
-
-	if (now - reclaimer->sample_ns < age_ns)
+	if (now - reclaimer->sample_ns < kept_ns(reclaimer))
 		return;
 	reclaimer->aged_revision = reclaimer->sample_revision;
 	reclaimer->sample_revision = store_head(reclaimer->store);
@@ -138,20 +146,43 @@ static bool is_waiting(const struct reclaimer *reclaimer)
 	       (!sweeper_settled(reclaimer->sweeper) && !reclaimer->store->wait.causes);
 }
 
+static enum reclaim_cause find_cause(struct store *store)
+{
+	bool has_alarm = quota_is_reclaiming(store);
+	bool is_over =
+		store->quota_bytes > 0 && atomic_load(&store->in_use_bytes) >= store->quota_bytes;
+
+	if ((!has_alarm && !is_over && !quota_has_request(store)) || !can_write(store))
+		return RECLAIM_IDLE;
+	if (has_alarm)
+		return RECLAIM_FOR_ALARM;
+	/* The quota does not refuse the windows of sync, so they can exceed it without an alarm. */
+	if (is_over && quota_is_managed(store))
+		store_request_room(store, 0);
+	return quota_has_request(store) ? RECLAIM_FOR_REQUEST : RECLAIM_IDLE;
+}
+
+static void change_cause(struct reclaimer *reclaimer, enum reclaim_cause cause)
+{
+	if (cause == RECLAIM_FOR_REQUEST)
+		log_info("compacting old history, because sync or a large write needs room in the "
+			 "quota",
+			 LOG_INT("used-bytes", quota_used_bytes(reclaimer->store)));
+	reclaimer->cause = cause;
+	reclaimer->cause_head = store_head(reclaimer->store);
+	reclaimer->retry_ns = 0;
+	reclaimer->is_exhausted = false;
+}
+
 void reclaimer_turn(struct reclaimer *reclaimer)
 {
-	struct store *store = reclaimer->store;
+	enum reclaim_cause cause = find_cause(reclaimer->store);
 	int64_t now = now_ns(reclaimer);
 
 	age_history(reclaimer, now);
-	if (!quota_is_reclaiming(store) || !can_write(store)) {
-		reclaimer->alarm_head = reclaimer->retry_ns = 0;
-		reclaimer->is_exhausted = false;
-		return;
-	}
-	if (!reclaimer->alarm_head)
-		reclaimer->alarm_head = store_head(store);
-	if (is_waiting(reclaimer) || now < reclaimer->retry_ns)
+	if (cause != reclaimer->cause)
+		change_cause(reclaimer, cause);
+	if (cause == RECLAIM_IDLE || is_waiting(reclaimer) || now < reclaimer->retry_ns)
 		return;
 	reclaimer->retry_ns = now + RETRY_NS;
 	step(reclaimer);
@@ -159,5 +190,6 @@ void reclaimer_turn(struct reclaimer *reclaimer)
 
 int64_t reclaimer_due_ns(const struct reclaimer *reclaimer)
 {
-	return reclaimer->alarm_head && !is_waiting(reclaimer) ? reclaimer->retry_ns : INT64_MAX;
+	return reclaimer->cause == RECLAIM_IDLE || is_waiting(reclaimer) ? INT64_MAX
+									 : reclaimer->retry_ns;
 }

@@ -12,6 +12,7 @@
 #define NO_ROOM_PAUSE_MS_MIN 15000
 #define NO_ROOM_PAUSE_MS_MAX 300000
 #define QUOTA_EXEMPT_BYTES ((int64_t)MIB)
+#define QUOTA_LOW_SHARE 8
 #define FNV_PRIME UINT64_C(0x100000001b3)
 
 size_t stage_records_max(const struct engine *engine)
@@ -19,18 +20,31 @@ size_t stage_records_max(const struct engine *engine)
 	return engine->config.one_change ? ETCD_RECORDS_MAX : RECORDS_MAX;
 }
 
+/* The store is asked for room early, so that the stage rarely takes the last room of clients. */
+static bool claim_quota(struct store *store, int64_t bytes)
+{
+	struct store_stats stats;
+	int64_t left_bytes;
+
+	store_stats(store, &stats);
+	if (stats.quota_bytes <= 0)
+		return true;
+	left_bytes = stats.quota_bytes - stats.in_use_bytes - bytes;
+	if (left_bytes <= stats.quota_bytes / QUOTA_LOW_SHARE)
+		store_request_room(store, bytes);
+	return left_bytes > 0;
+}
+
 /* Each commit of the merge frees the records that it has merged, so the disk never needs room for
  * a whole second copy.  The quarter is for journal entries and partly filled pages. */
 static enum err check_room(const struct engine *engine, int64_t bytes)
 {
 	struct store *store = engine->store;
-	struct store_stats stats;
 
-	store_stats(store, &stats);
 	/* A full database refuses the writes of clients.  A small resync passes anyway, because it
 	 * may bring the deletions that make room.  At a hub, reserve.h guards the quota. */
-	if (!engine->config.host.headroom && bytes > QUOTA_EXEMPT_BYTES && stats.quota_bytes > 0 &&
-	    stats.in_use_bytes + bytes / 4 >= stats.quota_bytes)
+	if (!engine->config.host.headroom && bytes > QUOTA_EXEMPT_BYTES &&
+	    !claim_quota(store, bytes / 4))
 		return ERR_NO_SPACE;
 	return store_room_for(store, MIN(bytes, (int64_t)REVEAL_BYTES_MAX) + bytes / 4);
 }

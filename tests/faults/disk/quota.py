@@ -106,6 +106,24 @@ def hub_with_absent_site(site):
     ledger.check(shop)
 
 
+def resync_needs_room(site):
+    """The site's history leaves too little room for a full resync, and no client's write is refused."""
+    site.flags["shop"] = ["--quota-backend-bytes", str(4 * QUOTA_BYTES)]
+    hub, shop = hub_and_site(site)
+    shop.put(PREFIX + "synced")
+    eventually("the site syncs", lambda: values(hub, TWIN + PREFIX))
+    shop.must("pause")
+    while metric(shop, "kedge_quota_used_bytes") < 0.97 * 4 * QUOTA_BYTES:
+        require("the site accepts writes", accepts(shop, PREFIX + "large", 100000))
+    for number in range(30):
+        require("the hub accepts writes", accepts(hub, f"{TWIN}{PREFIX}from-hub-{number}", 100000))
+    hub.call("kv/compaction", revision=hub.revision())
+    hub.call("maintenance/defragment")  # The hub would otherwise keep compacted rows for the site.
+    shop.must("resume")
+    eventually("the site has the hub's changes", lambda: len(values(shop, PREFIX + "from-hub-")) == 30)
+    becomes_healthy(shop, hub)
+
+
 def create_pair(site):
     site.flags["a"] = site.flags["b"] = QUOTA
     a, b = site.create(witness=True)
@@ -157,7 +175,7 @@ def full_pair(site):
 
 
 SCENARIOS = """kubernetes:new chosen_retention offline_site:down offline_site:paused hub_with_absent_site pair:together
-pair:alone pair:failover follower full_pair""".split()
+pair:alone pair:failover follower full_pair resync_needs_room""".split()
 
 if __name__ == "__main__":
     old = ["kubernetes:old"] if os.environ.get("OLD_KEDGE") else []

@@ -281,23 +281,114 @@ static void test_a_follower_waits_until_it_leads(void **state)
 	assert_recovers(rig);
 }
 
+/* Writes the first key_count keys in turn until so many percent of the quota are in use. */
+static void fill_to(struct rig *rig, int key_count, int percent)
+{
+	for (int i = 0; stats_of(rig).used_bytes < QUOTA_BYTES * percent / 100; i++)
+		assert_true(put(rig, i % key_count));
+}
+
+/* 96% is within the margin, so an alarm would not end by itself. */
 static void test_a_large_write_does_not_stop_small_ones(void **state)
 {
 	struct rig *rig = *state;
 
-	assert_int_equal(store_quota_check(rig->store, QUOTA_BYTES), ERR_NO_SPACE);
+	fill_to(rig, INT32_MAX, 96);
+	assert_int_equal(store_quota_check(rig->store, QUOTA_BYTES / 20), ERR_NO_SPACE);
 	assert_int_equal(store_alarms(rig->store), 0);
+	assert_recovers(rig);
 }
 
-static void test_the_alarm_stays_until_the_refused_write_fits(void **state)
+static void test_the_alarm_ends_although_the_refused_write_does_not_fit(void **state)
 {
 	struct rig *rig = *state;
 
-	for (int i = 0; stats_of(rig).used_bytes < QUOTA_BYTES * 91 / 100; i++)
-		assert_true(put(rig, i));
+	fill_to(rig, INT32_MAX, 98);
+	assert_int_equal(store_quota_check(rig->store, QUOTA_BYTES / 10), ERR_NO_SPACE);
+	assert_int_equal(store_alarms(rig->store), NOSPACE);
+	assert_int_equal(rig_delete(rig, "key-0000", "key-0012"), 12);
+	assert_recovers(rig);
+	assert_int_equal(store_quota_check(rig->store, QUOTA_BYTES / 10), ERR_NO_SPACE);
+	assert_int_equal(store_alarms(rig->store), 0);
+}
+
+static void test_history_makes_room_for_a_large_write(void **state)
+{
+	struct rig *rig = *state;
+
+	fill_to(rig, 1, 91);
+	assert_int_equal(store_quota_check(rig->store, QUOTA_BYTES), ERR_NO_SPACE);
+	assert_untouched(rig, 0);
 	assert_int_equal(store_quota_check(rig->store, QUOTA_BYTES / 10), ERR_NO_SPACE);
 	pass(rig, LONG_NS);
-	assert_int_equal(store_alarms(rig->store), NOSPACE);
+	assert_int_equal(store_quota_check(rig->store, QUOTA_BYTES / 10), ERR_OK);
+}
+
+/* A smaller request must not displace the larger one. */
+static void wait_for_room(struct rig *rig, int64_t bytes, int64_t ns)
+{
+	for (; ns > 0; ns -= NS_PER_SECOND) {
+		store_request_room(rig->store, bytes);
+		store_request_room(rig->store, 1);
+		pass(rig, NS_PER_SECOND);
+		assert_int_equal(store_alarms(rig->store), 0);
+	}
+}
+
+static void test_a_request_is_met_without_an_alarm(void **state)
+{
+	struct rig *rig = *state;
+
+	fill_to(rig, 1, 70);
+	wait_for_room(rig, QUOTA_BYTES * 2 / 5, LONG_NS);
+	assert_in_range(stats_of(rig).used_bytes, QUOTA_BYTES / 5, QUOTA_BYTES * 35 / 100);
+}
+
+/* Like sync, rig_put() does not check the quota. */
+static void test_a_store_beyond_its_quota_compacts_without_an_alarm(void **state)
+{
+	static char value[10 * VALUE_BYTES];
+	struct rig *rig = *state;
+
+	fill_to(rig, 1, 98);
+	memset(value, 'x', sizeof(value) - 1);
+	rig_put(rig, "from-sync", value);
+	pass(rig, LONG_NS);
+	assert_true(stats_of(rig).used_bytes < QUOTA_BYTES * 3 / 4);
+}
+
+static void test_a_request_expires(void **state)
+{
+	struct rig *rig = *state;
+
+	store_request_room(rig->store, QUOTA_BYTES / 2);
+	pass(rig, LONG_NS);
+	fill_to(rig, 1, 90);
+	assert_untouched(rig, 0);
+}
+
+static void test_a_request_respects_a_chosen_retention(void **state)
+{
+	struct rig *rig = *state;
+
+	reopen_as(rig, (struct quota_policy){.is_synced = true, .keeps_history = true});
+	fill_to(rig, 1, 90);
+	wait_for_room(rig, QUOTA_BYTES / 2, 3 * RECLAIM_AGE_NS);
+	assert_int_equal(store_compacted(rig->store), NEVER_COMPACTED);
+}
+
+static void test_a_request_that_cannot_be_met_leaves_a_minute_of_history(void **state)
+{
+	struct rig *rig = *state;
+	int64_t revision;
+
+	fill_to(rig, INT32_MAX, 80);
+	wait_for_room(rig, QUOTA_BYTES / 2, 4 * RECLAIM_AGE_NS);
+	revision = rig_put(rig, "new", "1");
+	wait_for_room(rig, QUOTA_BYTES / 2, RECLAIM_REQUEST_AGE_NS - NS_PER_SECOND);
+	assert_true(store_compacted(rig->store) < revision);
+	wait_for_room(rig, QUOTA_BYTES / 2, 2 * RECLAIM_REQUEST_AGE_NS);
+	assert_int_equal(store_compacted(rig->store), revision);
 }
 
 static void count_call(void *context, int64_t revision)
@@ -344,7 +435,13 @@ int main(void)
 		TEST(test_no_alarm_ends_beside_a_corruption_alarm),
 		TEST(test_a_follower_waits_until_it_leads),
 		TEST(test_a_large_write_does_not_stop_small_ones),
-		TEST(test_the_alarm_stays_until_the_refused_write_fits),
+		TEST(test_the_alarm_ends_although_the_refused_write_does_not_fit),
+		TEST(test_history_makes_room_for_a_large_write),
+		TEST(test_a_request_is_met_without_an_alarm),
+		TEST(test_a_store_beyond_its_quota_compacts_without_an_alarm),
+		TEST(test_a_request_expires),
+		TEST(test_a_request_respects_a_chosen_retention),
+		TEST(test_a_request_that_cannot_be_met_leaves_a_minute_of_history),
 		TEST(test_held_rows_cause_reminders_instead_of_more_compactions),
 	};
 
