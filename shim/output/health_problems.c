@@ -67,7 +67,8 @@ void health_problems_add(struct problems *problems, const struct health *health,
 	int used = percent_of(health_quota_used_bytes(health), health->quota_bytes);
 
 	if (health->corrupt_alarm)
-		problems_raise(problems, PROBLEM_DATA_DAMAGED, "The database is corrupt.");
+		problems_raise(problems, PROBLEM_DATA_DAMAGED,
+			       "The database is corrupt, or has lost values.");
 	if (health->nospace_alarm)
 		problems_raise(problems, PROBLEM_DATABASE_FULL,
 			       "Writes are refused, because the database or its disk is full.");

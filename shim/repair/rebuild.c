@@ -239,7 +239,10 @@ static enum err replace(struct rebuild *rebuild)
 		if (!(plan->outcome->losses & ~LOSS_VALUES & loss_texts[i].loss))
 			continue;
 		snprintf(line, sizeof(line),
-			 "a repair found that %s. The damaged database is %.64s",
+			 plan->outcome->was_missing
+				 ? STORE_DB_NAME
+				 " was missing or empty: %s. What was left is next to %.64s"
+				 : "a repair found that %s. The damaged database is %.64s",
 			 loss_texts[i].text, plan->outcome->kept + strlen(data_dir) + 1);
 		loss_note_add(data_dir, line);
 	}
@@ -266,7 +269,9 @@ static enum err carry_out(struct rebuild *rebuild)
 	if (!options->is_dry_run)
 		install_remove_spare(options->data_dir);
 	if (is_counted)
-		e = repair_log_add(options->data_dir, rebuild->problem);
+		e = rebuild->plan.outcome->was_missing
+			    ? repair_log_add_missing(options->data_dir, rebuild->problem)
+			    : repair_log_add(options->data_dir, rebuild->problem);
 	if (!e)
 		e = write_database(rebuild, &target);
 	if (!e && options->finish) {
@@ -288,6 +293,13 @@ static bool is_lost(const struct rebuild *rebuild)
 {
 	return access(rebuild->db_path, F_OK) && errno == ENOENT &&
 	       has_served(rebuild->plan.options->data_dir);
+}
+
+static bool is_stub(const char *path)
+{
+	char text[sizeof(REBUILD_STUB) + 1];
+
+	return small_file_read(path, text, sizeof(text)) > 0 && !strcmp(text, REBUILD_STUB);
 }
 
 /* Pages that another SQLite program wrote have no checksums, so they would look destroyed.  A
@@ -345,11 +357,11 @@ static enum err run(struct rebuild *rebuild)
 			return e;
 	}
 	rebuild->has_stub = is_lost(rebuild);
-	/* The file is not empty, because SQLite would then delete the WAL. */
 	if (rebuild->has_stub &&
-	    !small_file_replace(rebuild->db_path, BYTES_LITERAL("This file was missing.\n"), 0600))
+	    !small_file_replace(rebuild->db_path, BYTES_LITERAL(REBUILD_STUB), 0600))
 		return problem_say(rebuild->problem, ERR_STORAGE, "cannot create %s",
 				   rebuild->db_path);
+	plan->outcome->was_missing = is_stub(rebuild->db_path);
 	e = wait_for_readers(rebuild);
 	if (!e)
 		e = open_remains(rebuild);

@@ -49,12 +49,16 @@ struct rebuild_donor {
 	bool is_peer;	  /* it is of the same cluster, even if it has lost its settings */
 };
 
+/* Stands in for a database file that is gone.  With an empty file, SQLite would delete the WAL. */
+#define REBUILD_STUB "This file was missing or empty.\n"
+
 struct rebuild_outcome {
 	unsigned losses;     /* enum rebuild_loss */
 	int64_t head;	     /* the newest revision that the damaged database shows */
 	int64_t lost_from;   /* the first revision that may have lost a row; 0: there is none */
 	int64_t lost_values; /* the number of placeholders */
 	int64_t corrected_pages, dropped_rows;
+	bool was_missing;    /* The database file was missing or empty. */
 	char kept[PATH_MAX]; /* the damaged database; empty if none was kept */
 };
 

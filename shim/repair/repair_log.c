@@ -11,6 +11,7 @@
 
 #define LINE_BYTES 21
 #define LOG_BYTES (100 * LINE_BYTES + 1)
+#define MISSING_MARK 'm'
 #define SECONDS_PER_DAY 86400LL
 
 static long long now_s(void)
@@ -26,15 +27,25 @@ static void read_log(const char *data_dir, char path[PATH_MAX], char *text, size
 }
 
 /* The newest line comes first, and the oldest is dropped from a full file. */
-enum err repair_log_add(const char *data_dir, char problem[PROBLEM_BYTES])
+static enum err add(const char *data_dir, char mark, char problem[PROBLEM_BYTES])
 {
 	char path[PATH_MAX], text[LOG_BYTES];
 
-	snprintf(text, sizeof(text), "%*lld\n", LINE_BYTES - 1, now_s());
+	snprintf(text, sizeof(text), "%*lld%c\n", LINE_BYTES - 2, now_s(), mark);
 	read_log(data_dir, path, text + LINE_BYTES, sizeof(text) - LINE_BYTES);
 	if (small_file_replace(path, bytes_of_string(text), 0644))
 		return ERR_OK;
 	return problem_say(problem, ERR_STORAGE, "cannot write %s: %s", path, strerror(errno));
+}
+
+enum err repair_log_add(const char *data_dir, char problem[PROBLEM_BYTES])
+{
+	return add(data_dir, ' ', problem);
+}
+
+enum err repair_log_add_missing(const char *data_dir, char problem[PROBLEM_BYTES])
+{
+	return add(data_dir, MISSING_MARK, problem);
 }
 
 void repair_log_take_back(const char *data_dir)
@@ -46,7 +57,7 @@ void repair_log_take_back(const char *data_dir)
 		small_file_replace(path, bytes_of_string(text + LINE_BYTES), 0644);
 }
 
-int repair_log_count(const char *data_dir, int days)
+static int count_lines(const char *data_dir, int days, bool counts_missing)
 {
 	long long now = now_s(), span = days * SECONDS_PER_DAY;
 	char path[PATH_MAX], text[LOG_BYTES], *rest = text, *line;
@@ -56,7 +67,18 @@ int repair_log_count(const char *data_dir, int days)
 	while ((line = strsep(&rest, "\n"))) {
 		long long time = strtoll(line, NULL, 10);
 
-		count += time && time > now - span && time < now + span;
+		if (counts_missing || !strchr(line, MISSING_MARK))
+			count += time && time > now - span && time < now + span;
 	}
 	return count;
+}
+
+int repair_log_count(const char *data_dir, int days)
+{
+	return count_lines(data_dir, days, true);
+}
+
+int repair_log_count_corrupt(const char *data_dir, int days)
+{
+	return count_lines(data_dir, days, false);
 }

@@ -16,8 +16,12 @@
 
 /* A repair counts from its start, so that one that always fails or crashes is limited too. */
 enum err repair_log_add(const char *data_dir, char problem[PROBLEM_BYTES]);
+/* The same for a database file that was missing, which is no sign of a failing disk. */
+enum err repair_log_add_missing(const char *data_dir, char problem[PROBLEM_BYTES]);
 void repair_log_take_back(const char *data_dir);
 /* The repairs within so many days before now, or after now if the clock has moved backwards. */
 int repair_log_count(const char *data_dir, int days);
+/* The same without the repairs of a missing file. */
+int repair_log_count_corrupt(const char *data_dir, int days);
 
 #endif

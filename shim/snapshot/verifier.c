@@ -121,8 +121,11 @@ static enum err run_check(struct verifier *verifier)
 	verifier->has_new_damage = e == ERR_DAMAGED && report.findings > report.placeholders;
 	finding[strcspn(finding, "\n")] = 0;
 	if (e == ERR_DAMAGED && !verifier->has_check_failed)
-		log_error("the database is corrupt. Run `kedge status` for the remedy",
-			  LOG_STRING("finding", finding), LOG_INT("findings", report.findings));
+		log_error(
+			verifier->has_new_damage
+				? "the database is corrupt. Run `kedge status` for the remedy"
+				: "the database has lost values. Run `kedge status` for the remedy",
+			LOG_STRING("finding", finding), LOG_INT("findings", report.findings));
 	return e;
 }
 

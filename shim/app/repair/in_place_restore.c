@@ -8,6 +8,7 @@
 #include "shim/base/user_path.h"
 #include "shim/pair/replication/snapshot_install.h"
 #include "shim/repair/install.h"
+#include "shim/repair/rebuild.h"
 #include "shim/snapshot/save.h"
 #include "shim/store/files/datadir.h"
 #include "shim/store/files/saved_db.h"
@@ -105,8 +106,7 @@ static enum err keep_old(struct in_place_restore *restore, char *problem)
 
 	if (!has_database && !user_path_may_exist(PATH_IN(data_dir, STORE_DB_NAME "-wal")))
 		return ERR_OK;
-	if (!has_database &&
-	    !small_file_replace(database, BYTES_LITERAL("This file was missing.\n"), 0600))
+	if (!has_database && !small_file_replace(database, BYTES_LITERAL(REBUILD_STUB), 0600))
 		return cannot("create", database, problem);
 	remove_unfinished_copy(data_dir);
 	e = install_keep(data_dir, KEEP_FORMER, BYTES_LITERAL(""), kept, problem);

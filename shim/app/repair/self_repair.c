@@ -51,12 +51,19 @@ void self_repair_remember(struct program *program)
 	program->last_index = load_take_index(program->store);
 }
 
+static const char *outcome_text(const struct rebuild_outcome *outcome)
+{
+	if (outcome->was_missing)
+		return "the database file was missing or empty, so kedge has created a new one "
+		       "from what "
+		       "was left; see `kedge status`";
+	return outcome->losses ? "repaired the database, but some data is lost; see `kedge status`"
+			       : "repaired the database without loss. Replace the disk soon";
+}
+
 static void log_outcome(const struct check_report *report, const struct rebuild_outcome *outcome)
 {
-	log_warn(outcome->losses
-			 ? "repaired the database, but some data is lost; see `kedge status`"
-			 : "repaired the database without loss. Replace the disk soon",
-		 LOG_INT("corrected-pages", outcome->corrected_pages),
+	log_warn(outcome_text(outcome), LOG_INT("corrected-pages", outcome->corrected_pages),
 		 LOG_INT("rows-from-snapshots", report->rows_repaired),
 		 LOG_INT("dropped-old-versions", outcome->dropped_rows),
 		 LOG_INT("lost-values", outcome->lost_values), LOG_STRING("kept", outcome->kept));

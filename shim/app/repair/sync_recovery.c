@@ -415,7 +415,7 @@ static enum err mark_lost(struct server_files *server, char *problem)
 	if (!is_empty(server) || server->roles.unreadable)
 		return check_examined(server, problem);
 	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, server->data_dir);
-	if (!small_file_replace(path, BYTES_LITERAL("This file was missing or empty.\n"), 0600))
+	if (!small_file_replace(path, BYTES_LITERAL(REBUILD_STUB), 0600))
 		return problem_say(problem, ERR_STORAGE, "cannot create %.300s: %s", path,
 				   strerror(errno));
 	return problem_say(problem, ERR_DAMAGED,

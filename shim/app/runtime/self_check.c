@@ -27,7 +27,7 @@ static void examine_disk(const char *data_dir, struct self_report *report)
 
 	report->is_read_only = faccessat(AT_FDCWD, data_dir, W_OK, AT_EACCESS) && errno == EROFS;
 	report->kept = set_aside_usage(data_dir, NULL);
-	report->repairs = repair_log_count(data_dir, REPAIR_REPORTED_DAYS);
+	report->repairs = repair_log_count_corrupt(data_dir, REPAIR_REPORTED_DAYS);
 	if (statvfs(data_dir, &disk))
 		return;
 	report->free_bytes = (int64_t)(disk.f_bavail * disk.f_frsize);

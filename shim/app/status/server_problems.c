@@ -59,7 +59,7 @@ static void add_health(struct program *program, int64_t now_s, struct problems *
 	vitals_health(&program->vitals, &health);
 	if (health.corrupt_alarm && program->sync) {
 		problems_report(problems, problem_of(PROBLEM_DATA_DAMAGED, remedy_with_sync),
-				"The database is corrupt.");
+				"The database is corrupt, or has lost values.");
 		health.corrupt_alarm = 0;
 	}
 	health_problems_add(problems, &health, now_s);

@@ -11,8 +11,8 @@ import shutil
 import sys
 
 from lib import put_files_back
-from checks import eventually, require
-from machines import PREFIX, TWIN, becomes_healthy, encode, hub_and_site, metric, run_all, single, status, values
+from checks import eventually, happens, require
+from machines import PREFIX, TWIN, alerts, becomes_healthy, encode, hub_and_site, metric, run_all, single, status, values
 
 BEFORE, AFTER = PREFIX + "before", PREFIX + "after"
 LOCAL = "/local"  # does not replicate
@@ -187,6 +187,8 @@ def copy_is_moved_away(site):
     (shop.directory / "kedge.db.former-1").rename(site.directory / "away")
     shop.start()
     eventually("the site recovers from its hub", lambda: PREFIX + "synced" in shop.keys())
+    require("the repair counts", (shop.directory / "kedge.repairs").exists())
+    require("the disk is not blamed", not happens(lambda: "KedgeDiskFailing" in alerts(shop), 3))
 
 
 def leader_whose_follower_is_lost(site):
