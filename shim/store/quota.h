@@ -46,7 +46,7 @@ bool store_is_short_of_quota(const struct store *store);
 struct quota {
 	atomic_bool has_kubernetes;  /* stays set until the store is closed */
 	atomic_bool is_alarm_manual; /* a client raised the alarm, so only a client clears it */
-	/* The largest current request for room.  If two threads race, the repetition corrects it. */
+	/* The largest current request for room.  If two threads race, a repetition corrects it. */
 	_Atomic int64_t requested_bytes;
 	_Atomic int64_t request_until_ns;
 };

@@ -12,7 +12,8 @@ import sys
 
 from lib import put_files_back
 from checks import eventually, happens, require
-from machines import PREFIX, TWIN, alerts, becomes_healthy, encode, hub_and_site, metric, run_all, single, status, values
+from machines import (PREFIX, TWIN, alerts, becomes_healthy, encode, hub_and_site, metric, run_all, single, status,
+                      values)
 
 BEFORE, AFTER = PREFIX + "before", PREFIX + "after"
 LOCAL = "/local"  # does not replicate
