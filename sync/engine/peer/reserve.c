@@ -243,6 +243,9 @@ static void tick_wait(struct engine_peer *peer, enum group group)
 
 	if (!is_refused(peer, group))
 		return;
+	/* The mirror of an external etcd has no quota, so it ignores the request. */
+	store_request_room(peer->engine->store,
+			   wait->request.peak_bytes - wait->request.staged_bytes);
 	if (wait->has_cut_window)
 		keep_sender_waiting(peer, group);
 	if (!reserve_is_pausing(peer, group))
