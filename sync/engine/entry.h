@@ -24,6 +24,14 @@ static inline size_t entry_live_bytes(const struct entry *entry)
 	return entry->meta.size ? entry_bytes(entry) : 0;
 }
 
+#define ROW_OVERHEAD_BYTES 64
+
+/* Returns about how much room a deletion takes until it is compacted. */
+static inline size_t tombstone_bytes(struct bytes key)
+{
+	return key.size + ROW_OVERHEAD_BYTES;
+}
+
 /* The counterpart of entry_live_bytes() for a stored row. */
 static inline size_t row_bytes(struct bytes key, const struct apply_row *row)
 {

@@ -101,6 +101,7 @@ struct engine {
 	unsigned stage_jobs;	/* jobs with changes_stage */
 	struct job *reveal;	/* A full resync is being merged in several commits (reveal.h). */
 	bool reveal_has_failed; /* Its commit is repeated at the first tick after the pause. */
+	bool has_merged_early;	/* and no resync has ended since (early_merge.h) */
 	int64_t reveal_pause_ms;
 	int64_t reveal_due_ms;
 	struct revealed_rows revealed[GROUPS];

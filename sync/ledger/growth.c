@@ -14,11 +14,11 @@
 #define SMALL_RESERVE_BYTES_MAX (16 * (int64_t)MIB)
 #define GROWTH_SHARE 4 /* of the free space */
 #define PEAK_SHARE 2   /* of the free space, for staging and for changes that shrink a twin */
-/* Even a full hub admits so much with a site's deletions, because a site never stops writing. */
-#define PEAK_FLOOR_BYTES_MAX ((int64_t)MIB)
-#define PEAK_FLOOR_SHARE 8		    /* of the reserve */
+#define FULL_BYTES (64 * (int64_t)KIB) /* A hub with less free space counts as full. */
+#define FULL_PEAK_BYTES_MAX ((int64_t)MIB)
+#define FULL_PEAK_SHARE 8		    /* of the reserve */
 #define CREDIT_SHARE (2 * RESERVE_SHARE) /* so that all credits stay below half of the reserve */
-#define NUMBER_MAX ((uint64_t)INT64_MAX / 4) /* so that sums cannot overflow */
+#define NUMBER_MAX ((uint64_t)INT64_MAX / 8) /* so that sums cannot overflow */
 
 static int64_t reserve_bytes(const struct headroom *room)
 {
@@ -33,61 +33,89 @@ bool growth_is_limited(const struct headroom *room)
 	return room->free_bytes <= reserve_bytes(room);
 }
 
-int64_t growth_bytes(const struct growth *growth)
+static int64_t bytes_of_parts(const struct uncompacted *writes)
 {
-	return growth->live_bytes + growth->history[0].bytes + growth->history[1].bytes;
+	return writes->parts[0].bytes + writes->parts[1].bytes;
+}
+
+bool growth_is_empty(const struct growth *growth)
+{
+	return !growth->live_bytes && !bytes_of_parts(&growth->history) &&
+	       !bytes_of_parts(&growth->shrinking);
 }
 
 /* A revision above the head is from before a restore, or from another store. */
-static bool has_older_history(const struct growth *growth, const struct headroom *room)
+static bool has_older_part(const struct uncompacted *writes, const struct headroom *room)
 {
-	return growth->history[0].bytes && room->compacted <= growth->history[0].revision &&
-	       growth->history[0].revision <= room->head;
+	return writes->parts[0].bytes && room->compacted <= writes->parts[0].revision &&
+	       writes->parts[0].revision <= room->head;
+}
+
+static void drop_compacted(struct uncompacted *writes, const struct headroom *room)
+{
+	for (int i = 0; i < 2 && !has_older_part(writes, room); i++) {
+		writes->parts[0] = writes->parts[1];
+		writes->parts[1].bytes = 0;
+	}
+}
+
+static void add_uncompacted(struct uncompacted *writes, const struct headroom *room, int64_t bytes)
+{
+	writes->parts[1].bytes += bytes;
+	if (bytes)
+		writes->parts[1].revision = room->head;
 }
 
 static struct growth current(struct growth growth, const struct headroom *room)
 {
 	if (!growth_is_limited(room))
 		return (struct growth){0};
-	for (int i = 0; i < 2 && !has_older_history(&growth, room); i++) {
-		growth.history[0] = growth.history[1];
-		growth.history[1].bytes = 0;
-	}
+	drop_compacted(&growth.history, room);
+	drop_compacted(&growth.shrinking, room);
 	return growth;
 }
 
 /* The margin keeps a site from rewriting an object for free by making it a byte smaller. */
-static bool shrinks(struct growth_change change)
+bool growth_shrinks(struct growth_change change)
 {
 	return change.replaced_bytes >= change.written_bytes + change.written_bytes / 4;
+}
+
+/* A hub that is full already must still admit the changes that make room. */
+static int64_t peak_bytes_max(const struct headroom *room)
+{
+	if (room->free_bytes >= FULL_BYTES)
+		return room->free_bytes / PEAK_SHARE;
+	return MIN(reserve_bytes(room) / FULL_PEAK_SHARE, FULL_PEAK_BYTES_MAX);
 }
 
 bool growth_admits(const struct growth *growth, const struct headroom *room,
 		   const struct growth_request *request)
 {
 	struct headroom unstaged = *room;
-	int64_t floor_bytes = MIN(reserve_bytes(room) / PEAK_FLOOR_SHARE, PEAK_FLOOR_BYTES_MAX);
 	struct growth now;
 
-	assert(request->peak_bytes >= request->change.written_bytes);
+	assert(request->peak_bytes >= growth_stored_bytes(request->change));
 	assert(request->peak_bytes >= request->staged_bytes);
 	unstaged.used_bytes -= request->staged_bytes;
 	unstaged.free_bytes += request->staged_bytes;
 	if (unstaged.free_bytes - request->peak_bytes > reserve_bytes(room))
 		return true;
-	if (shrinks(request->change))
-		return request->peak_bytes <= MAX(unstaged.free_bytes / PEAK_SHARE, floor_bytes);
 	now = current(*growth, &unstaged);
-	return growth_bytes(&now) + request->change.written_bytes <=
+	if (growth_shrinks(request->change))
+		return bytes_of_parts(&now.shrinking) + request->peak_bytes <=
+		       peak_bytes_max(&unstaged);
+	return now.live_bytes + bytes_of_parts(&now.history) +
+		       growth_stored_bytes(request->change) <=
 	       unstaged.free_bytes / GROWTH_SHARE;
 }
 
-static void credit(struct growth *growth, int64_t bytes)
+static void credit(struct uncompacted *history, int64_t bytes)
 {
 	for (int i = 0; i < 2; i++) {
-		int64_t part_bytes = MIN(bytes, growth->history[i].bytes);
+		int64_t part_bytes = MIN(bytes, history->parts[i].bytes);
 
-		growth->history[i].bytes -= part_bytes;
+		history->parts[i].bytes -= part_bytes;
 		bytes -= part_bytes;
 	}
 }
@@ -100,26 +128,33 @@ void growth_add(struct growth *growth, const struct headroom *room, struct growt
 	int64_t freed_bytes;
 
 	*growth = current(*growth, room);
-	if (room->free_bytes - change.written_bytes > reserve_bytes(room))
+	if (room->free_bytes - growth_stored_bytes(change) > reserve_bytes(room))
 		return;
+	add_uncompacted(&growth->shrinking, room,
+			growth_shrinks(change) ? growth_stored_bytes(change)
+					       : change.tombstone_bytes);
 	growth->live_bytes += change.written_bytes;
 	freed_bytes = MIN(growth->live_bytes, change.replaced_bytes);
 	growth->live_bytes -= freed_bytes;
-	growth->history[1].bytes += freed_bytes;
-	if (freed_bytes)
-		growth->history[1].revision = room->head;
-	credit(growth, (change.replaced_bytes - freed_bytes) / CREDIT_SHARE);
+	add_uncompacted(&growth->history, room, freed_bytes);
+	credit(&growth->history, (change.replaced_bytes - freed_bytes) / CREDIT_SHARE);
+}
+
+static bool put_parts(const struct uncompacted *writes, struct buffer *buffer)
+{
+	bool fits = true;
+
+	for (int i = 0; fits && i < 2; i++)
+		fits = wire_put_number(buffer, (uint64_t)writes->parts[i].bytes) &&
+		       wire_put_number(buffer, (uint64_t)writes->parts[i].revision);
+	return fits;
 }
 
 /* A record has the fields of the struct as varints.  Later releases may append more. */
 bool growth_encode(const struct growth *growth, struct buffer *buffer)
 {
-	bool fits = wire_put_number(buffer, (uint64_t)growth->live_bytes);
-
-	for (int i = 0; fits && i < 2; i++)
-		fits = wire_put_number(buffer, (uint64_t)growth->history[i].bytes) &&
-		       wire_put_number(buffer, (uint64_t)growth->history[i].revision);
-	return fits;
+	return wire_put_number(buffer, (uint64_t)growth->live_bytes) &&
+	       put_parts(&growth->history, buffer) && put_parts(&growth->shrinking, buffer);
 }
 
 static bool take(struct wire *wire, int64_t *ret_number)
@@ -132,14 +167,22 @@ static bool take(struct wire *wire, int64_t *ret_number)
 	return true;
 }
 
+static bool take_parts(struct wire *wire, struct uncompacted *ret_writes)
+{
+	bool is_valid = true;
+
+	for (int i = 0; is_valid && i < 2; i++)
+		is_valid = take(wire, &ret_writes->parts[i].bytes) &&
+			   take(wire, &ret_writes->parts[i].revision);
+	return is_valid;
+}
+
 struct growth growth_decode(struct bytes record)
 {
 	struct wire wire = wire_of(record);
 	struct growth growth;
-	bool is_valid = take(&wire, &growth.live_bytes);
+	bool is_valid = take(&wire, &growth.live_bytes) && take_parts(&wire, &growth.history) &&
+			take_parts(&wire, &growth.shrinking);
 
-	for (int i = 0; is_valid && i < 2; i++)
-		is_valid = take(&wire, &growth.history[i].bytes) &&
-			   take(&wire, &growth.history[i].revision);
 	return is_valid ? growth : (struct growth){0};
 }

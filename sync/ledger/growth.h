@@ -4,8 +4,10 @@
  * The last part of a hub's capacity is its *reserve*.  While more than the reserve is free, all
  * changes are admitted.  After that, the hub counts each site's *growth*, and admits a site's
  * changes while its growth is within a quarter of the space that is still free.  A growing site
- * therefore takes a fifth of the reserve, and no number of sites can take all of it.  Changes that
- * free more than they write are admitted regardless of the site's growth.
+ * therefore takes a fifth of the reserve, and no number of sites can take all of it. 
+ *
+ * Changes that *shrink* a twin are admitted regardless of the site's growth.  They take room too
+ * until the next compaction, so they have their own share, which is half of the free space.
  *
  * Growth includes the versions that a site has replaced, until they are compacted.  Otherwise a
  * site could fill the hub by rewriting one object.
@@ -17,19 +19,25 @@
 #include "shim/base/buffer.h"
 #include "shim/store/headroom.h"
 
-struct growth {
-	int64_t live_bytes;
-	/* The older part comes first.  It takes no new bytes, so a compaction passes it even if the
-	 * site never stops writing. */
+/* The older part comes first.  It takes no new bytes, so a compaction passes it even if the site
+ * never stops writing. */
+struct uncompacted {
 	struct {
 		int64_t bytes;
 		int64_t revision; /* the store's head before the newest of these writes */
-	} history[2];
+	} parts[2];
+};
+
+struct growth {
+	int64_t live_bytes;
+	struct uncompacted history;   /* replaced versions */
+	struct uncompacted shrinking; /* tombstones, and the writes of changes that shrink */
 };
 
 struct growth_change {
-	int64_t written_bytes;	/* of the new versions; deletions count nothing */
+	int64_t written_bytes;	/* of the new versions, without tombstones */
 	int64_t replaced_bytes; /* of the versions that are replaced or deleted */
+	int64_t tombstone_bytes;
 };
 
 struct growth_request {
@@ -38,13 +46,19 @@ struct growth_request {
 	int64_t staged_bytes;	     /* the part of that which it occupies already */
 };
 
+static inline int64_t growth_stored_bytes(struct growth_change change)
+{
+	return change.written_bytes + change.tombstone_bytes;
+}
+
+bool growth_shrinks(struct growth_change change);
 /* Whether no more than the reserve is free. */
 bool growth_is_limited(const struct headroom *room);
 bool growth_admits(const struct growth *growth, const struct headroom *room,
 		   const struct growth_request *request);
 /* `room` is from before the change. */
 void growth_add(struct growth *growth, const struct headroom *room, struct growth_change change);
-int64_t growth_bytes(const struct growth *growth);
+bool growth_is_empty(const struct growth *growth);
 
 bool growth_encode(const struct growth *growth, struct buffer *buffer);
 /* A record that is empty or cannot be decoded is no growth. */

@@ -21,6 +21,7 @@
  *   peer/reveal                 a full resync is partly merged (reveal_record.h)
  *   peer/recovery, intact:KEY   a repair has lost rows or records (recovery_record.h)
  *   staged:SITE GROUP KEY       a state that a full resync has fetched and not merged (stage.h)
+ *   merged-early                a twin has only a part of a resync (early_merge.h)
  *   holds                       all that comes in of the time of a cut waits, until it is here
  *   linked/SITE                 when the link to it was last up, where gates ask for that
  *   claims                      vectors that count for some keys (claims.h)

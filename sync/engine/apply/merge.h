@@ -52,7 +52,8 @@ struct merge {
 	struct bytes taken; /* namespaces that the peer takes; of others it has nothing to say */
 	struct readmission readmission;
 	bool from_hub;
-	bool grew; /* this site's vector gains something with the message */
+	bool takes_own_dots; /* Each row gets a dot of this server (early_merge.h). */
+	bool grew;	     /* this site's vector gains something with the message */
 
 	struct vector local; /* own writes included */
 	struct arena arena;  /* of one key */

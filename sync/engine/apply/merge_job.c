@@ -45,7 +45,7 @@ static enum err run_entries(struct merge_job *job)
 	return e ? e : gate_conclude(merge);
 }
 
-static enum err run_merge(struct job *base, struct space_apply *apply)
+enum err merge_job_run(struct job *base, struct space_apply *apply)
 {
 	struct merge_job *job = container_of(base, struct merge_job, job);
 	struct merge *merge = &job->merge;
@@ -54,7 +54,7 @@ static enum err run_merge(struct job *base, struct space_apply *apply)
 	if (!e)
 		e = run_entries(job);
 	if (!e && job->is_first)
-		e = reserve_check_window(merge, job->later_bytes);
+		e = reserve_check_window(merge, job->later);
 	if (!e)
 		e = merge_end(merge, !job->is_part);
 	if (!e)
@@ -115,7 +115,7 @@ struct merge_job *merge_job_new(struct engine_peer *peer, struct inbound *inboun
 				const struct vector *sender)
 {
 	static const struct job_steps steps = {
-		.run = run_merge, .overtaken = merge_job_reset, .fini = merge_job_fini};
+		.run = merge_job_run, .overtaken = merge_job_reset, .fini = merge_job_fini};
 	struct merge_job *job = job_new(peer->engine, &steps, sizeof(*job));
 	enum err e;
 

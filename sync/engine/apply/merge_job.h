@@ -34,7 +34,7 @@ struct merge_job {
 	bool is_part; /* the job is a part of a window, but not the last part */
 	/* The job begins a window, which the hub's reserve admits or refuses as a whole. */
 	bool is_first;
-	size_t later_bytes; /* of the window's entries in later jobs */
+	struct growth_change later; /* of the window's entries in later jobs */
 };
 
 /* Returns NULL if the engine is dead. */
@@ -42,6 +42,8 @@ struct merge_job *merge_job_new(struct engine_peer *peer, struct inbound *inboun
 				const struct vector *sender);
 /* Call at the end of the job's `prepare`, when everything except `merge` is set. */
 enum err merge_job_prepare(struct merge_job *job);
+/* The job's `run`. */
+enum err merge_job_run(struct job *base, struct space_apply *apply);
 /* Call at the start of the job's `done`.  Updates the engine with what is now durable. */
 enum err merge_job_finish(struct merge_job *job, enum err e);
 

@@ -11,7 +11,7 @@
 #define PAUSE_MS_MAX 300000
 #define ACK_EVERY_MS 4000 /* well within the time after which a sender repeats its windows */
 #define SHRUNK_SHARE 16	  /* of its keys that a peer must have deleted to end a pause */
-#define RECORD_BYTES_MAX 64
+#define RECORD_BYTES_MAX 128
 
 static bool read_room(const struct engine *engine, struct headroom *ret_room)
 {
@@ -25,8 +25,22 @@ static struct growth_change in_store(const struct engine *engine, struct growth_
 {
 	int copies = engine->config.one_change ? 2 : 1;
 
-	return (struct growth_change){copies * change.written_bytes,
-				      copies * change.replaced_bytes};
+	return (struct growth_change){copies * change.written_bytes, copies * change.replaced_bytes,
+				      copies * change.tombstone_bytes};
+}
+
+void reserve_count_entry(struct growth_change *change, const struct entry *entry)
+{
+	if (entry->meta.size)
+		change->written_bytes += (int64_t)entry_bytes(entry);
+	else
+		change->tombstone_bytes += (int64_t)tombstone_bytes(entry->key);
+}
+
+/* Whether the request would be admitted if the site had taken nothing of the reserve. */
+static bool fits_alone(const struct headroom *room, const struct growth_request *request)
+{
+	return growth_admits(&(struct growth){0}, room, request);
 }
 
 static enum err check(struct engine *engine, const struct site *site,
@@ -82,16 +96,17 @@ static enum err read_growth(struct merge *merge, struct growth *ret_growth)
 	return e;
 }
 
-enum err reserve_check_window(struct merge *merge, size_t later_bytes)
+enum err reserve_check_window(struct merge *merge, struct growth_change later)
 {
 	struct reserve_tally *tally = &merge->tally;
 	struct growth_request request = {.change = tally->change};
 	struct growth growth;
 	enum err e;
 
-	request.change.written_bytes += (int64_t)later_bytes;
+	request.change.written_bytes += later.written_bytes;
+	request.change.tombstone_bytes += later.tombstone_bytes;
 	request.change = in_store(merge->engine, request.change);
-	request.peak_bytes = request.change.written_bytes;
+	request.peak_bytes = growth_stored_bytes(request.change);
 	if (!tally->has_room || !request.peak_bytes)
 		return ERR_OK;
 	e = read_growth(merge, &growth);
@@ -107,7 +122,7 @@ enum err reserve_charge(struct merge *merge)
 	struct record_name name = record_growth(&merge->peer.site);
 	struct buffer record = BUFFER_INIT(RECORD_BYTES_MAX);
 	struct growth growth;
-	int64_t before_bytes;
+	bool was_empty;
 	enum err e;
 
 	if (!tally->has_room || !merge->written_count)
@@ -115,11 +130,11 @@ enum err reserve_charge(struct merge *merge)
 	e = read_growth(merge, &growth);
 	if (e)
 		return e;
-	before_bytes = growth_bytes(&growth);
+	was_empty = growth_is_empty(&growth);
 	growth_add(&growth, &tally->room, in_store(merge->engine, tally->change));
-	if (growth_bytes(&growth))
+	if (!growth_is_empty(&growth))
 		return record_put(merge->apply, name, &record, growth_encode(&growth, &record));
-	return before_bytes ? space_delete_state(merge->apply, name) : ERR_OK;
+	return was_empty ? ERR_OK : space_delete_state(merge->apply, name);
 }
 
 void reserve_note_stored(const struct engine *engine, int64_t bytes)
@@ -133,17 +148,44 @@ void reserve_note_stored(const struct engine *engine, int64_t bytes)
 void reserve_note_merged(const struct merge *merge)
 {
 	reserve_note_stored(merge->engine,
-			    in_store(merge->engine, merge->tally.change).written_bytes);
+			    growth_stored_bytes(in_store(merge->engine, merge->tally.change)));
 }
 
-void reserve_refuse_window(struct engine_peer *peer, enum group group,
-			   const struct growth_request *request)
+/* A resync would need room for all later windows at once, so it may never fit. */
+bool reserve_refuse_window(struct engine_peer *peer, enum group group,
+			   const struct reserve_tally *tally)
 {
-	begin_pause(peer, group, request);
-	peer->reserve_waits[group].has_cut_window = true;
+	struct reserve_wait *wait = &peer->reserve_waits[group];
+
+	begin_pause(peer, group, &tally->refused);
+	wait->has_cut_window = true;
+	wait->is_delayed =
+		growth_shrinks(tally->refused.change) && fits_alone(&tally->room, &tally->refused);
+	if (wait->is_delayed) {
+		peer->pulls[group].retrying = true;
+		peer->pulls[group].retried_ms = wait->refused_ms;
+	}
+	return wait->is_delayed;
+}
+
+void reserve_note_window(struct engine_peer *peer, enum group group)
+{
+	if (peer->reserve_waits[group].is_delayed)
+		peer->reserve_waits[group] = (struct reserve_wait){0};
 }
 
 /* --- full resyncs ----------------------------------------------------------------------------- */
+
+/* A record has the key in its name and in its value.  SQLite gives an overflow page to a record
+ * that is larger than about a quarter of a page. */
+size_t reserve_staged_bytes(const struct engine *engine, const struct entry *entry)
+{
+	size_t bytes = entry_bytes(entry) + entry->key.size + ROW_OVERHEAD_BYTES;
+
+	if (engine->config.one_change || bytes < DB_PAGE_BYTES / 4 - ROW_OVERHEAD_BYTES / 2)
+		return bytes;
+	return MAX(bytes, DB_PAGE_BYTES + DB_PAGE_BYTES / 8);
+}
 
 /* The merge frees the staged records as it goes, and needs a quarter more for journal entries and
  * partly filled pages.  etcd keeps deleted records until it is compacted, beside both copies. */
@@ -164,7 +206,7 @@ bool reserve_stage_fits(const struct engine *engine, size_t staged_bytes, size_t
 		resync_request(engine, (int64_t)staged_bytes, (int64_t)added_bytes);
 	struct headroom room;
 
-	return !read_room(engine, &room) || growth_admits(&(struct growth){0}, &room, &request);
+	return !read_room(engine, &room) || fits_alone(&room, &request);
 }
 
 enum err reserve_check_page(const struct stage *stage, struct engine_peer *peer,
@@ -180,24 +222,55 @@ enum err reserve_check_page(const struct stage *stage, struct engine_peer *peer,
 	return ERR_NO_SPACE;
 }
 
+static enum err check_merge(const struct stage *stage, struct engine_peer *peer,
+			    const struct growth_request *request)
+{
+	enum err e = request->peak_bytes ? check(stage->engine, &stage->peer, request) : ERR_OK;
+
+	if (e == ERR_NO_SPACE && peer)
+		begin_pause(peer, stage->group, request);
+	return e;
+}
+
 enum err reserve_check_reveal(const struct stage *stage, struct engine_peer *peer,
 			      struct growth_change change)
 {
-	struct growth_request request = resync_request(stage->engine, change.written_bytes, 0);
-	enum err e;
+	struct growth_request request =
+		resync_request(stage->engine, growth_stored_bytes(change), 0);
 
 	request.change = in_store(stage->engine, change);
-	e = change.written_bytes ? check(stage->engine, &stage->peer, &request) : ERR_OK;
-	if (e == ERR_NO_SPACE && peer)
-		begin_pause(peer, stage->group, &request);
-	return e;
+	return check_merge(stage, peer, &request);
+}
+
+enum err reserve_check_deletions(const struct stage *stage, struct engine_peer *peer, size_t bytes)
+{
+	struct growth_request request = {.change.tombstone_bytes = (int64_t)bytes};
+
+	request.change = in_store(stage->engine, request.change);
+	request.peak_bytes = growth_stored_bytes(request.change);
+	return check_merge(stage, peer, &request);
+}
+
+/* A smaller deletion would rarely end the stall, and would leave the twin partial meanwhile. */
+bool reserve_is_worth_merging_early(const struct engine_peer *peer, enum group group,
+				    int64_t freed_bytes)
+{
+	struct growth_request stage = peer->reserve_waits[group].request;
+	struct headroom room;
+
+	stage.change = (struct growth_change){0};
+	return reserve_is_pausing(peer, group) && read_room(peer->engine, &room) &&
+	       !fits_alone(&room, &stage) &&
+	       resync_request(peer->engine, freed_bytes, 0).peak_bytes >= stage.peak_bytes;
 }
 
 /* --- the wait --------------------------------------------------------------------------------- */
 
 static bool is_refused(const struct engine_peer *peer, enum group group)
 {
-	return peer->reserve_waits[group].pause_ms && peer->pulls[group].wanted;
+	const struct reserve_wait *wait = &peer->reserve_waits[group];
+
+	return wait->is_delayed || (wait->pause_ms && peer->pulls[group].wanted);
 }
 
 bool reserve_is_refusing(const struct engine_peer *peer)
@@ -247,6 +320,8 @@ static void tick_wait(struct engine_peer *peer, enum group group)
 		keep_sender_waiting(peer, group);
 	if (!reserve_is_pausing(peer, group))
 		return;
+	if (wait->is_delayed) /* This postpones the request for the window. */
+		peer->pulls[group].retried_ms = engine_now(peer->engine);
 	e = check(peer->engine, &peer->actor.site, &wait->request);
 	if (!e)
 		wait->until_ms = 0;

@@ -4,6 +4,7 @@
  * If the hub refuses a window, it stops reading the site's log, in which the growth would always
  * come before the deletions that undo it.  It tries full resyncs instead, which bring only the net
  * difference, with growing pauses between them.  Windows from the hub to the site continue.
+ * A window that shrinks the twin is only *delayed* if it will fit after a compaction.
  *
  * A site's growth is stored in the commit that causes it, so it survives restarts and failovers.
  * Without engine_host.headroom, all changes are admitted.
@@ -16,6 +17,7 @@
 #include "sync/engine/engine.h"
 #include "sync/ledger/growth.h"
 
+struct entry;
 struct merge;
 struct stage;
 
@@ -26,6 +28,7 @@ struct reserve_wait { /* of one peer and group; zeroed memory: nothing was refus
 	int64_t until_ms;
 	int64_t keys_max;    /* the most keys that the peer has reported since the refusal */
 	bool has_cut_window; /* The peer waits for the acknowledgment of a refused window. */
+	bool is_delayed;     /* That window is requested again after the pause. */
 };
 
 struct reserve_tally {	      /* of one merge */
@@ -35,29 +38,42 @@ struct reserve_tally {	      /* of one merge */
 	struct growth_request refused; /* zero unless the merge was refused */
 };
 
+/* Adds what the merge of an entry will store. */
+void reserve_count_entry(struct growth_change *change, const struct entry *entry);
+
 /* --- merges ----------------------------------------------------------------------------------- */
 
 void reserve_prepare(const struct engine *engine, struct reserve_tally *ret_tally);
 /* On the writer, after the entries of a window.  Returns BUSY if they are not admitted.
- * later_bytes: of the window's entries that follow in other commits. */
-enum err reserve_check_window(struct merge *merge, size_t later_bytes);
+ * later: of the window's entries that follow in other commits. */
+enum err reserve_check_window(struct merge *merge, struct growth_change later);
 /* On the writer: adds the merge to the growth of its sender. */
 enum err reserve_charge(struct merge *merge);
 /* These two tell the host what has become durable. */
 void reserve_note_merged(const struct merge *merge);
 void reserve_note_stored(const struct engine *engine, int64_t bytes);
-void reserve_refuse_window(struct engine_peer *peer, enum group group,
-			   const struct growth_request *request);
+/* Returns true if the window is delayed.  Otherwise, the caller must ask for a full resync. */
+bool reserve_refuse_window(struct engine_peer *peer, enum group group,
+			   const struct reserve_tally *tally);
+/* Ends a delay, after a window was merged. */
+void reserve_note_window(struct engine_peer *peer, enum group group);
 
 /* --- full resyncs ----------------------------------------------------------------------------- */
 
+/* Returns about how much room the entry takes in a stage. */
+size_t reserve_staged_bytes(const struct engine *engine, const struct entry *entry);
 /* Whether a stage may grow by added_bytes.  This function reports nothing and starts no pause. */
 bool reserve_stage_fits(const struct engine *engine, size_t staged_bytes, size_t added_bytes);
-/* For these two, `peer` is NULL while there is no connection. */
+/* These three start a pause if they refuse, unless `peer` is NULL. */
 enum err reserve_check_page(const struct stage *stage, struct engine_peer *peer,
 			    size_t staged_bytes, size_t added_bytes);
 enum err reserve_check_reveal(const struct stage *stage, struct engine_peer *peer,
 			      struct growth_change change);
+enum err reserve_check_deletions(const struct stage *stage, struct engine_peer *peer, size_t bytes);
+/* Whether the reserve has just refused a stage as too large, and freed_bytes are more than that
+ * stage needs (early_merge.h). */
+bool reserve_is_worth_merging_early(const struct engine_peer *peer, enum group group,
+				    int64_t freed_bytes);
 
 /* --- the wait --------------------------------------------------------------------------------- */
 

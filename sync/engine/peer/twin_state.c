@@ -72,7 +72,7 @@ enum twin_state twin_state_of(const struct engine *engine)
 
 	if (!engine->config.ledger.is_hub || !engine->config.ledger.space.size)
 		return TWIN_WHOLE;
-	if (engine->reveal || engine->recovery.groups)
+	if (engine->reveal || engine->has_merged_early || engine->recovery.groups)
 		return TWIN_PARTIAL;
 	if (!engine_peer_lag(engine, &newest))
 		return TWIN_NEVER_SYNCED;

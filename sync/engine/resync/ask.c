@@ -55,6 +55,7 @@ static void start(struct engine_peer *peer, enum group group)
 		.pieces = BUFFER_INIT(PAGE_BYTES_MAX),
 		.next_compare = BUFFER_INIT(2 * MIB),
 		.moved_ms = engine_now(engine),
+		.early.is_possible = early_merge_is_possible(peer, group),
 	};
 	pace_init(&asking->fetch_pace,
 		  reconnects_need_small_pages(peer, group) ? 1 : engine->config.page_keys,
@@ -124,7 +125,8 @@ static void on_difference(void *context, struct bytes key, enum difference diffe
 	struct asking *asking = context;
 	enum err e = asking_want(asking, key);
 
-	(void)difference;
+	if (!e && difference == DIFFERENCE_HERE_ONLY)
+		e = early_merge_add(asking, key);
 	if (e)
 		engine_die(asking->engine, e);
 }
@@ -142,10 +144,12 @@ static struct reconcile compare_as_asker(struct asking *asking)
 	};
 }
 
-/* On a slow link, the list of all differences may take longer than a connection lasts. */
+/* On a slow link, the list of all differences may take longer than a connection lasts.  An
+ * early merge needs the whole list. */
 static bool fetches_early(const struct asking *asking)
 {
-	return engine_now(asking->engine) - asking->opened_ms >= FETCH_EARLY_AFTER_MS;
+	return !asking->early.is_possible &&
+	       engine_now(asking->engine) - asking->opened_ms >= FETCH_EARLY_AFTER_MS;
 }
 
 static void compared(struct asking *asking)

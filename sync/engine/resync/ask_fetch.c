@@ -40,7 +40,9 @@ static enum err forget_if_staged(struct asking *asking, size_t at, struct arena 
 		return e;
 	claims_fini(&staged.claims);
 	asking->staged_bytes -= MIN(entry_live_bytes(&staged.entry), asking->staged_bytes);
-	asking->outdated_bytes += entry_live_bytes(&staged.entry);
+	asking->record_bytes -=
+		MIN(reserve_staged_bytes(asking->engine, &staged.entry), asking->record_bytes);
+	asking->outdated_bytes += reserve_staged_bytes(asking->engine, &staged.entry);
 	asking->keys[at] = asking->keys[asking->outdated];
 	asking->keys[asking->outdated++] = key;
 	return ERR_OK;

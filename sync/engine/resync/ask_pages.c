@@ -17,6 +17,7 @@ struct stage_job { /* for one page, or for a part of it */
 	struct bytes *values; /* of the records; empty for a key that the peer keeps private */
 	size_t bytes;
 	size_t live_bytes; /* without deletions, which can free room */
+	size_t record_bytes;
 	struct peer_record record;
 };
 
@@ -41,6 +42,7 @@ static enum err encode_entry(struct stage_job *job, size_t index, struct arena *
 		return staged.entry.is_deferred ? ERR_MALFORMED : ERR_OK;
 	job->bytes += entry_bytes(&staged.entry);
 	job->live_bytes += entry_live_bytes(&staged.entry);
+	job->record_bytes += reserve_staged_bytes(engine, &staged.entry);
 	arena_reset(scratch);
 	e = stage_state(&staged.entry, scratch, &state);
 	if (!e)
@@ -54,9 +56,9 @@ static enum err check_room(const struct stage_job *job, const struct asking *ask
 {
 	enum err e;
 
-	if (asking->done < asking->outdated && job->live_bytes <= asking->outdated_bytes)
+	if (asking->done < asking->outdated && job->record_bytes <= asking->outdated_bytes)
 		return ERR_OK;
-	e = reserve_check_page(&job->stage, job->job.peer, asking->staged_bytes, job->live_bytes);
+	e = reserve_check_page(&job->stage, job->job.peer, asking->record_bytes, job->record_bytes);
 	return e ? e
 		 : stage_check_room(&job->stage, job->job.peer, asking->staged_bytes + job->bytes);
 }
@@ -74,7 +76,7 @@ static enum err prepare_page(struct job *base)
 	job->record = *peer_record_of(base->engine, &job->stage.peer);
 	if (asking->chain.revision)
 		peer_record_point(&job->record, asking->chain);
-	job->bytes = job->live_bytes = 0;
+	job->bytes = job->live_bytes = job->record_bytes = 0;
 	arena_reset(&base->arena);
 	job->values = arena_calloc(&base->arena, job->count, sizeof(*job->values));
 	if (!job->values)
@@ -118,14 +120,15 @@ static void page_done(struct job *base, enum err e)
 		return;
 	}
 	if (e) {
-		asking_abort(engine, e);
+		early_merge_begin_or_abort(asking, e);
 		return;
 	}
 	asking->moved_ms = engine_now(engine);
 	asking->done += job->count;
 	asking->staged_bytes += job->live_bytes;
-	asking->outdated_bytes -= MIN(job->live_bytes, asking->outdated_bytes);
-	reserve_note_stored(engine, (int64_t)job->bytes);
+	asking->record_bytes += job->record_bytes;
+	asking->outdated_bytes -= MIN(job->record_bytes, asking->outdated_bytes);
+	reserve_note_stored(engine, (int64_t)job->record_bytes);
 	if (job->first + job->count < page_of(job)->entry_count)
 		stage_entries(asking, job->inbound, job->first + job->count, job->count);
 	else
@@ -229,7 +232,10 @@ void ask_page(struct engine_peer *peer, struct inbound *inbound)
 		return;
 	}
 	asking_note_page(asking, page);
-	stage_entries(asking, inbound, 0, stage_records_max(engine));
+	if (asking->early.has_begun)
+		early_merge_page(asking, inbound, 0);
+	else
+		stage_entries(asking, inbound, 0, stage_records_max(engine));
 }
 
 void asking_go_on(struct asking *asking)
@@ -243,6 +249,8 @@ void asking_go_on(struct asking *asking)
 		asking_fetch(asking);
 	else if (!asking->is_compared)
 		asking_say_compare(asking);
+	else if (asking->early.has_begun)
+		ask_end(asking->engine);
 	else
 		reveal_begin(asking);
 }

@@ -52,6 +52,8 @@ static enum err add_key(void *context, const struct staged_key *staged, struct a
 
 	if (!e && (overlap != staged->overlap || entry->claim_count))
 		e = asking_want(asking, entry->key);
+	if (!e && !key.exists)
+		e = early_merge_add(asking, entry->key);
 	if (!e)
 		e = hash_of(entry, scratch, &key.hash);
 	if (e)
@@ -62,6 +64,7 @@ static enum err add_key(void *context, const struct staged_key *staged, struct a
 		return fault(ERR_NOMEM, "%zu staged keys", reused->count + 1);
 	reused->list[reused->count++] = key;
 	asking->staged_bytes += entry_live_bytes(entry);
+	asking->record_bytes += reserve_staged_bytes(asking->engine, entry);
 	return ERR_OK;
 }
 
@@ -119,7 +122,7 @@ enum err asking_reuse(struct asking *asking, struct scan_slice *slice)
 	asking->lacks_room =
 		reused->count &&
 		(!stage_fits(&asking->stage, asking->staged_bytes + PAGE_BYTES_MAX) ||
-		 !reserve_stage_fits(asking->engine, asking->staged_bytes, PAGE_BYTES_MAX));
+		 !reserve_stage_fits(asking->engine, asking->record_bytes, PAGE_BYTES_MAX));
 	free(reused->list);
 	reused->list = NULL;
 	return e;

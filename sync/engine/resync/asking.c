@@ -51,7 +51,7 @@ void ask_end(struct engine *engine)
 	if (!asking)
 		return;
 	/* The host logs a refusal by the reserve once, and not for each attempt. */
-	if ((asking->failure || (asking->done && !asking->is_over)) &&
+	if ((asking->failure || (asking->done && !asking->is_over && !asking->early.has_begun)) &&
 	    !(asking->peer && reserve_is_pausing(asking->peer, asking->group)))
 		engine_notice(engine, NOTICE_SESSION_BROKEN, asking->peer, bytes_of(NULL, 0),
 			      asking->failure ? err_text(asking->failure) : "");
@@ -65,6 +65,7 @@ void ask_end(struct engine *engine)
 	buffer_fini(&asking->reuse.cursor.next_key);
 	free(asking->reuse.list);
 	free(asking->keys);
+	free(asking->early.keys);
 	free(asking);
 }
 

@@ -4,6 +4,7 @@
 #ifndef SYNC_ENGINE_ASKING_H
 #define SYNC_ENGINE_ASKING_H
 
+#include "sync/engine/resync/early_merge.h"
 #include "sync/engine/resync/snapshot.h"
 #include "sync/engine/resync/stage.h"
 #include "sync/engine/resync/suspend.h"
@@ -21,6 +22,8 @@ struct asking {
 	struct suspension suspension;
 	struct stage stage;
 	size_t staged_bytes; /* without deletions */
+	size_t record_bytes; /* the room that the whole stage takes, for a hub's reserve */
+	struct early_merge early;
 	/* An earlier attempt has left a stage that may not fit.  The peer may have deleted those
 	 * keys since, so the comparison ends first, and the first `outdated` keys are the staged
 	 * ones. */

@@ -330,7 +330,7 @@ static void commit_done(struct job *job, enum err e)
 		asking->is_ending = false;
 		asking_go_on(asking);
 	} else if (e && asking) {
-		asking_abort(engine, e);
+		early_merge_begin_or_abort(asking, e);
 	} else if (!e && (e = revealing_ended(reveal, asking))) {
 		engine_die(engine, e);
 	}
@@ -383,8 +383,10 @@ enum err reveal_load(struct engine *engine)
 	struct reveal_record record = {0};
 	struct revealing *reveal = NULL;
 	bool found = false;
-	enum err e = reveal_record_load(&record, &engine->reader, &found);
+	enum err e = early_merge_load(engine);
 
+	if (!e)
+		e = reveal_record_load(&record, &engine->reader, &found);
 	if (!e && found)
 		reveal = revealing_new(&(struct stage){engine, record.peer.site, record.group},
 				       RESUMED_SESSION);

@@ -155,6 +155,8 @@ enum err revealing_write_end(struct revealing *reveal, struct space_apply *apply
 		return e;
 	e = cover_put_compared(engine, apply, group);
 	if (!e)
+		e = early_merge_put_done(engine, apply, group);
+	if (!e)
 		e = recovery_put_compared(engine, apply, group, &reveal->record.vector);
 	return e ? e : readmit_put_compared(engine, apply, group);
 }
@@ -199,6 +201,7 @@ enum err revealing_ended(struct revealing *reveal, struct asking *asking)
 		rollback_end(engine);
 	if (is_current(reveal)) {
 		engine->cover.is_stale[group] = engine->cover.is_readmitted[group] = false;
+		engine->has_merged_early &= group != GROUP_CORE;
 		recovery_note_compared(engine, group, &reveal->record.vector);
 	}
 	if (reveal->record.sets_barrier) {

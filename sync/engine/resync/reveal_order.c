@@ -115,7 +115,7 @@ static enum err add_key(void *context, const struct staged_key *staged, struct a
 	if (overlap) {
 		key.bytes = MAX(entry_bytes(entry), row.meta.size + row.kv.value.size);
 		order->staged_bytes += entry_bytes(entry);
-		order->change.written_bytes += (int64_t)entry_live_bytes(entry);
+		reserve_count_entry(&order->change, entry);
 		order->change.replaced_bytes += (int64_t)row_bytes(entry->key, &row);
 	}
 	if (!arena_copy(&order->arena, entry->key, &key.key) ||

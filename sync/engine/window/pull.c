@@ -48,8 +48,8 @@ static void window_failed(struct merge_job *job, enum err e)
 	enum group group = window_of(job)->group;
 
 	if (job->merge.tally.refused.peak_bytes && peer) {
-		reserve_refuse_window(peer, group, &job->merge.tally.refused);
-		compare_instead(&peer->pulls[group]);
+		if (!reserve_refuse_window(peer, group, &job->merge.tally))
+			compare_instead(&peer->pulls[group]);
 	} else if (e == ERR_AGAIN && peer) {
 		engine_notice(engine, NOTICE_BASE_UNKNOWN, peer, bytes_of(NULL, 0), "");
 		pull_retry(peer, group, RETRY_BASE_UNKNOWN);
@@ -104,6 +104,7 @@ static void window_done(struct job *base, enum err e)
 	else if (peer) {
 		peer->status.cursor[window->group] = window->to;
 		peer->status.windows_received++;
+		reserve_note_window(peer, window->group);
 		peer->pulls[window->group].has_advanced |= window->to > window->from;
 		pull_ack(peer, window->group);
 	}
@@ -218,7 +219,7 @@ static struct merge_job *new_job(struct engine_peer *peer, struct inbound *inbou
 	job->is_part = window->overtakes || end < window->entry_count;
 	job->is_first = !begin && !window->overtakes;
 	for (size_t i = end; job->is_first && i < window->entry_count; i++)
-		job->later_bytes += entry_live_bytes(&window->entries[i]);
+		reserve_count_entry(&job->later, &window->entries[i]);
 	job->merge.claims = window->claims;
 	job->merge.claim_count = window->claim_count;
 	job->job.steps.prepare = prepare;
@@ -349,6 +350,8 @@ void pull_window(struct engine_peer *peer, struct inbound *inbound)
 		compare_instead(pull);
 		return;
 	}
+	if (window->group == GROUP_CORE && peer->engine->has_merged_early)
+		compare_instead(pull); /* Only a full resync makes the twin whole again. */
 	if (!peer->is_ready || !pull->on || (pull->wanted && !pull->is_periodic))
 		return; /* a comparison brings it */
 	if (peer->engine->reveal && pull->pending > SMALL_WINDOWS_AHEAD_MAX)

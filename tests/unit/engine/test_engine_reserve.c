@@ -2,6 +2,9 @@
 /* test_engine_reserve.c - a hub stalls the site that would fill it, and no other. */
 #include "sync/engine/peer/reserve.h"
 
+#include "sync/engine/gate/gate.h"
+#include "sync/engine/peer/twin_state.h"
+#include "sync/engine/resync/asking.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>
@@ -9,6 +12,7 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <cmocka.h>
 
@@ -24,6 +28,7 @@
 
 static struct engine_rig rig;
 static int64_t quota_bytes;
+static int64_t free_bytes_min;
 
 static bool read_headroom(void *context, struct headroom *ret_room)
 {
@@ -44,8 +49,10 @@ static void pass_seconds(int seconds)
 		rig.now_ms += 1000;
 		for (size_t site = 0; site < rig.site_count; site++)
 			engine_tick(rig.sites[site].engine);
-		for (int steps = 0; rig_step(&rig); steps++)
-			assert_in_range(steps, 0, 10000);
+		for (int steps = 0; rig_step(&rig); steps++) {
+			assert_in_range(steps, 0, 100000);
+			free_bytes_min = MIN(free_bytes_min, free_bytes());
+		}
 	}
 }
 
@@ -68,7 +75,7 @@ static void restart_hub(void)
 
 static void begin(bool one_change)
 {
-	quota_bytes = QUOTA_BYTES;
+	free_bytes_min = quota_bytes = QUOTA_BYTES;
 	rig_new_twin(&rig, SITES, SITES);
 	rig_hub_stop(&rig);
 	for (size_t site = 0; site < SITES; site++) {
@@ -298,6 +305,167 @@ static void test_a_report_of_fewer_keys_ends_the_pause(void **state)
 	expect_in_sync(BIG);
 }
 
+static enum twin_state twin_state(void)
+{
+	return twin_state_of(rig.sites[HUB(BIG)].engine);
+}
+
+static bool twin_has(int number)
+{
+	struct arena arena;
+	struct apply_row row;
+
+	arena_init(&arena, MIB);
+	assert_false(gate_read_row(rig.sites[HUB(BIG)].engine, bytes_of_string(key_of(number)),
+				   &arena, &row));
+	arena_fini(&arena);
+	return row.live;
+}
+
+static void expect_in_sync_after_compactions(void)
+{
+	for (int i = 0; i < 30 && !(is_even(at_hub(BIG)) && is_even(at_site(BIG))); i++) {
+		compact_hub();
+		pass_seconds(20);
+	}
+	expect_in_sync(BIG);
+	assert_int_equal(twin_state(), TWIN_WHOLE);
+	assert_int_equal(rig_count_staged(&rig.sites[HUB(BIG)]), 0);
+	assert_in_range(free_bytes_min, quota_bytes / 16, quota_bytes);
+}
+
+static const char *long_key_of(int number)
+{
+	static char key[256];
+
+	snprintf(key, sizeof(key), "/registry/configmaps/shop/%0200d", number);
+	return key;
+}
+
+/* Their tombstones are larger than the space that is left. */
+static int fill_with_small_objects(bool one_change)
+{
+	int count = 0;
+
+	begin(one_change);
+	connect_all();
+	quota_bytes = MIB;
+	for (; free_bytes() > quota_bytes * 3 / 10; pass_seconds(1))
+		for (int i = 0; i < 20; i++)
+			rig_put(&rig.sites[BIG], long_key_of(count++), "x");
+	expect_in_sync(BIG);
+	return count;
+}
+
+static void test_deletions_in_windows_wait_for_compactions(void **state)
+{
+	int count = fill_with_small_objects(false);
+
+	(void)state;
+	for (int i = 0; i < count; i++) {
+		rig_delete(&rig.sites[BIG], long_key_of(i));
+		if (i % 20 == 0)
+			pass_seconds(1);
+	}
+	assert_true(reserve_is_refusing(at_hub(BIG)));
+	assert_true(at_hub(BIG)->pulls[GROUP_CORE].on);
+	expect_in_sync_after_compactions();
+}
+
+static void test_deletions_in_a_resync_wait_for_compactions(void **state)
+{
+	for (int one_change = 0; one_change < 2; one_change++) {
+		int count;
+
+		if (one_change)
+			end(state);
+		count = fill_with_small_objects(one_change);
+		rig_disconnect(&rig, BIG, HUB(BIG));
+		for (int i = 0; i < count; i++)
+			rig_delete(&rig.sites[BIG], long_key_of(i));
+		rig.sites[BIG].engine->config.hold_revisions = 1;
+		pass_seconds(2);
+		rig_compact(&rig.sites[BIG]);
+		rig_disconnect(&rig, QUIET, HUB(QUIET));
+		connect_all();
+		pass_seconds(60);
+		assert_int_equal(twin_state(), TWIN_PARTIAL);
+		expect_in_sync_after_compactions();
+	}
+}
+
+static void test_a_site_that_has_replaced_its_data_continues(void **state)
+{
+	for (int one_change = 0; one_change < 2; one_change++) {
+		if (one_change)
+			end(state);
+		stall_by_new_objects(one_change);
+		delete_keys(1, TOO_MANY - 1);
+		create(-24, 24); /* These are fetched before the deletions. */
+		pass_seconds(PAUSE_S_MAX);
+		assert_true(twin_has(0));
+		assert_false(twin_has(1));
+		assert_int_equal(twin_state(), TWIN_PARTIAL);
+		restart_hub();
+		assert_int_equal(twin_state(), TWIN_PARTIAL);
+		expect_only_big_stalled();
+		expect_in_sync_after_compactions();
+		assert_non_null(rig_get(&rig.sites[HUB(BIG)], key_of(9999)));
+		restart_hub();
+		assert_int_equal(twin_state(), TWIN_WHOLE);
+	}
+}
+
+static bool recreate_before_early_merge(struct rig_link *link, struct bytes message)
+{
+	(void)link;
+	(void)message;
+	if (twin_state() == TWIN_PARTIAL || !rig.sites[HUB(BIG)].engine->asking ||
+	    !rig.sites[HUB(BIG)].engine->asking->early.has_begun)
+		return false;
+	rig.spy = NULL;
+	put(BIG, 1, KIB);
+	return false;
+}
+
+static void test_an_early_deletion_spares_an_object_that_was_created_again(void **state)
+{
+	(void)state;
+	stall_by_new_objects(false);
+	delete_keys(0, TOO_MANY - 40);
+	rig.spy = recreate_before_early_merge;
+	pass_seconds(PAUSE_S_MAX);
+	assert_null(rig.spy);
+	assert_false(twin_has(1));
+	expect_in_sync_after_compactions();
+	assert_non_null(rig_get(&rig.sites[BIG], key_of(1)));
+}
+
+/* Without the hub's dots, the two sides would differ although they have the same writes. */
+static void test_early_deletions_are_writes_of_the_hub(void **state)
+{
+	const struct engine *hub;
+	int64_t before;
+
+	(void)state;
+	stall_by_new_objects(false);
+	hub = rig.sites[HUB(BIG)].engine;
+	before = atomic_load(&hub->stamper->written[GROUP_CORE]);
+	delete_keys(0, TOO_MANY - 40);
+	pass_seconds(PAUSE_S_MAX);
+	assert_true(atomic_load(&hub->stamper->written[GROUP_CORE]) > before);
+}
+
+static void test_a_few_deletions_leave_the_twin_of_a_stalled_site_whole(void **state)
+{
+	(void)state;
+	stall_by_new_objects(false);
+	delete_keys(0, 2);
+	pass_seconds(2 * PAUSE_S_MAX);
+	assert_true(twin_has(0));
+	assert_int_equal(twin_state(), TWIN_WHOLE);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_teardown(name, end)
@@ -311,6 +479,12 @@ int main(void)
 		TEST(test_restarts_give_a_stalled_site_no_more_room),
 		TEST(test_a_stalled_site_causes_little_traffic_and_no_notices),
 		TEST(test_a_report_of_fewer_keys_ends_the_pause),
+		TEST(test_deletions_in_windows_wait_for_compactions),
+		TEST(test_deletions_in_a_resync_wait_for_compactions),
+		TEST(test_a_site_that_has_replaced_its_data_continues),
+		TEST(test_an_early_deletion_spares_an_object_that_was_created_again),
+		TEST(test_early_deletions_are_writes_of_the_hub),
+		TEST(test_a_few_deletions_leave_the_twin_of_a_stalled_site_whole),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -24,7 +24,7 @@ static struct headroom room_with(int64_t free_bytes)
 static bool try_write(struct growth *growth, struct headroom *room, int64_t written_bytes,
 		      int64_t replaced_bytes)
 {
-	struct growth_request request = {{written_bytes, replaced_bytes}, written_bytes, 0};
+	struct growth_request request = {{written_bytes, replaced_bytes, 0}, written_bytes, 0};
 
 	if (!growth_admits(growth, room, &request))
 		return false;
@@ -96,9 +96,30 @@ static void test_a_compaction_ends_history_but_not_live_growth(void **state)
 	assert_false(try_write(&live, &other, MB, 0));
 }
 
+static void test_shrinking_takes_a_third_of_the_reserve_until_a_compaction(void **state)
+{
+	struct headroom room = room_with(RESERVE_BYTES);
+	struct growth growth = {0};
+
+	(void)state;
+	write_until_refused(&growth, &room, 2 * MB);
+	assert_in_range(room.free_bytes, RESERVE_BYTES * 66 / 100, RESERVE_BYTES * 68 / 100);
+	room.compacted = room.head;
+	assert_true(try_write(&growth, &room, MB, 2 * MB));
+}
+
+static void test_only_a_full_hub_admits_more_than_is_free(void **state)
+{
+	struct headroom almost_full = room_with(MB / 2), full = room_with(0);
+
+	(void)state;
+	assert_false(try_write(&(struct growth){0}, &almost_full, MB, 2 * MB));
+	assert_true(try_write(&(struct growth){0}, &full, MB, 2 * MB));
+}
+
 static void test_a_record_keeps_the_growth(void **state)
 {
-	const struct growth growth = {1, {{2, 3}, {4, 5}}};
+	const struct growth growth = {1, {{{2, 3}, {4, 5}}}, {{{6, 7}, {8, 9}}}};
 	struct buffer buffer = BUFFER_INIT(KIB);
 	struct growth decoded;
 
@@ -108,7 +129,7 @@ static void test_a_record_keeps_the_growth(void **state)
 	assert_memory_equal(&decoded, &growth, sizeof(growth));
 	buffer.size--;
 	decoded = growth_decode(buffer_bytes(&buffer));
-	assert_int_equal(growth_bytes(&decoded), 0);
+	assert_true(growth_is_empty(&decoded));
 	buffer_fini(&buffer);
 }
 
@@ -159,6 +180,8 @@ int main(void)
 		cmocka_unit_test(test_many_growing_sites_leave_room_for_a_small_write),
 		cmocka_unit_test(test_creating_and_deleting_counts_as_growth),
 		cmocka_unit_test(test_a_compaction_ends_history_but_not_live_growth),
+		cmocka_unit_test(test_shrinking_takes_a_third_of_the_reserve_until_a_compaction),
+		cmocka_unit_test(test_only_a_full_hub_admits_more_than_is_free),
 		cmocka_unit_test(test_a_record_keeps_the_growth),
 		cmocka_unit_test(test_writes_count_until_etcd_reports_them),
 		cmocka_unit_test(test_an_unreported_quota_is_assumed_until_etcd_outgrows_it),
