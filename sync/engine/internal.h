@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* internal.h - what the engine's files share.
  *
- * Data flows one way: receive.c takes messages apart and hands them to hello.c (who is there),
- * pull.c (windows that come in), push.c (windows that go out), ask.c and answer.c (comparisons of
- * states).  What changes the store goes as a job through job.c, one after the other; merge.h is the
- * part of a job that runs on the writer.  When a job is done, or the store has moved, engine.c
- * looks what can be sent: it stands above all others, and none of them calls it.
+ * Data flows one way.  receive.c hands messages to hello.c (handshakes), pull.c and push.c (windows
+ * in and out), and ask.c and answer.c (full resyncs).  Changes of the store run one at a time as
+ * jobs (job.c), and merge.h is their part on the writer.  After a job or any other write, engine.c
+ * checks what can be sent.  It is above all the others, and none of them calls it.
  *
  * Threads: all of it the engine's, but for a job's `run`, which reads what is here while nobody
  * changes it: the engine changes its durable half only in `done`. */

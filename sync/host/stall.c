@@ -20,11 +20,13 @@ static const struct {
 			      "This server cannot store incoming changes: its database, disk or "
 			      "etcd is full. Free space or raise --quota-backend-bytes, and "
 			      "disarm the alarm of etcd. A full resync also needs room to merge."},
-	[STALL_HUB_RESERVE] = {"hub-reserve",
-			       "The hub is almost full, and refuses the changes of this growing "
-			       "site to keep room for the others. Delete objects at the site, or "
-			       "stop what rewrites them. Otherwise free disk space at the hub, or "
-			       "raise --quota-backend-bytes of the hub or its etcd."},
+	[STALL_HUB_RESERVE] =
+		{"hub-reserve",
+		 "The hub is almost full, and refuses the changes of this site to "
+		 "keep room for the others. Delete objects at the site, or stop what "
+		 "rewrites them. Deletions make room when the hub or its etcd is next "
+		 "compacted. Otherwise free disk space at the hub, or raise "
+		 "--quota-backend-bytes of the hub or its etcd."},
 	[STALL_STORE_DENIES] = {"permission-denied",
 				"etcd denies the writes of this hub. Grant its role read and write "
 				"access to the range /sites to /sitet."},

@@ -49,6 +49,15 @@ void merge_receive_stamps(struct merge *merge, const struct state *theirs)
 		merge->counts.clocks_ahead++;
 }
 
+struct dot merge_take_own_dot(struct merge *merge)
+{
+	struct stamper *stamper = merge->engine->stamper;
+	int64_t revision = space_revision(merge->apply);
+
+	atomic_store(&stamper->written[merge->group], revision);
+	return (struct dot){identity_self(stamper->identity), revision};
+}
+
 void merge_fini(struct merge *merge)
 {
 	vector_fini(&merge->local);

@@ -79,6 +79,8 @@ enum err merge_entry(struct merge *merge, const struct entry *entry);
 enum err merge_note(struct merge *merge, enum notice_kind kind, struct bytes key, struct bytes why);
 /* Advances the hybrid clock past the stamps of a received state. */
 void merge_receive_stamps(struct merge *merge, const struct state *theirs);
+/* Makes the current revision a write of this server, and returns its dot. */
+struct dot merge_take_own_dot(struct merge *merge);
 void merge_fini(struct merge *merge);
 
 /* complete.c: whether a deletion that is due is this site's to complete: the object's home

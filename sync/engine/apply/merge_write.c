@@ -334,17 +334,6 @@ static void tally_row(const struct one *one)
 	change->replaced_bytes += (int64_t)row_bytes(entry->key, &one->row);
 }
 
-static void add_own_dot(struct one *one)
-{
-	struct merge *merge = one->merge;
-	struct stamper *stamper = merge->engine->stamper;
-	int64_t revision = space_revision(merge->apply);
-
-	one->unknown[one->unknown_count] = (struct dot){identity_self(stamper->identity), revision};
-	one->has_own_write = true;
-	atomic_store(&stamper->written[merge->group], revision);
-}
-
 static enum err write_row(struct one *one)
 {
 	struct merge *merge = one->merge;
@@ -364,8 +353,10 @@ static enum err write_row(struct one *one)
 	merge->sender_revision = one->entry->revision;
 	if (!e && visible && shown.present)
 		e = delete_first(one);
-	if (!e && merge->takes_own_dots)
-		add_own_dot(one);
+	if (!e && merge->takes_own_dots) {
+		one->unknown[one->unknown_count] = merge_take_own_dot(merge);
+		one->has_own_write = true;
+	}
 	if (!e)
 		e = put_row(one, &shown, visible);
 	one->shown_at = visible ? merge->last : one->row.visible_revision;

@@ -286,6 +286,13 @@ bool reserve_is_pausing(const struct engine_peer *peer, enum group group)
 	return engine_now(peer->engine) < peer->reserve_waits[group].until_ms;
 }
 
+void reserve_restart_pauses(struct engine_peer *peer, enum group group)
+{
+	struct reserve_wait *wait = &peer->reserve_waits[group];
+
+	wait->pause_ms = MIN(wait->pause_ms, PAUSE_MS_MIN / 2);
+}
+
 void reserve_receive_health(struct engine_peer *peer, const struct health *health)
 {
 	for (int group = 0; group < GROUPS; group++) {

@@ -81,6 +81,8 @@ bool reserve_is_worth_merging_early(const struct engine_peer *peer, enum group g
 bool reserve_is_refusing(const struct engine_peer *peer);
 /* Whether the next full resync has to wait. */
 bool reserve_is_pausing(const struct engine_peer *peer, enum group group);
+/* Makes the next pause the shortest one, because the twin has shrunk. */
+void reserve_restart_pauses(struct engine_peer *peer, enum group group);
 /* Ends the pause early if the peer's health report shows that it has deleted many keys. */
 void reserve_receive_health(struct engine_peer *peer, const struct health *health);
 /* Ends the pause early if there is room. */

@@ -182,6 +182,8 @@ static void done(struct job *base, enum err e)
 		asking_abort(engine, e);
 		return;
 	}
+	if (base->peer && job->batch.merge.written_count)
+		reserve_restart_pauses(base->peer, job->stage.group);
 	asking->moved_ms = engine_now(engine);
 	asking->done += job->end - job->first;
 	if (job->end < page_of(job)->entry_count)

@@ -28,8 +28,8 @@ struct early_merge {	  /* of one resync; zeroed memory .. free(keys) */
 bool early_merge_is_possible(const struct engine_peer *peer, enum group group);
 /* Notes a key that the site lacks. */
 enum err early_merge_add(struct asking *asking, struct bytes key);
-/* Handles an error of a page or a reveal.  Unless the resync can continue with its deletions, it is
- * aborted. */
+/* Handles an error of a page or a reveal.  Unless the resync can continue with its deletions, it
+ * is aborted. */
 void early_merge_begin_or_abort(struct asking *asking, enum err e);
 /* Merges the deletions of a page from the entry `first` on, and ignores its other entries. */
 void early_merge_page(struct asking *asking, struct inbound *inbound, size_t first);
