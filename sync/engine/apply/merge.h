@@ -52,7 +52,8 @@ struct merge {
 	struct bytes taken; /* namespaces that the peer takes; of others it has nothing to say */
 	struct readmission readmission;
 	bool from_hub;
-	bool grew; /* this site's vector gains something with the message */
+	bool takes_own_dots; /* Each row gets a dot of this server (early_merge.h). */
+	bool grew;	     /* this site's vector gains something with the message */
 
 	struct vector local; /* own writes included */
 	struct arena arena;  /* of one key */
@@ -78,6 +79,8 @@ enum err merge_entry(struct merge *merge, const struct entry *entry);
 enum err merge_note(struct merge *merge, enum notice_kind kind, struct bytes key, struct bytes why);
 /* Advances the hybrid clock past the stamps of a received state. */
 void merge_receive_stamps(struct merge *merge, const struct state *theirs);
+/* Makes the current revision a write of this server, and returns its dot. */
+struct dot merge_take_own_dot(struct merge *merge);
 void merge_fini(struct merge *merge);
 
 /* complete.c: whether a deletion that is due is this site's to complete: the object's home

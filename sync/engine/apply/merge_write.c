@@ -329,6 +329,8 @@ static void tally_row(const struct one *one)
 	if (one->merged.count)
 		change->written_bytes +=
 			(int64_t)(entry->key.size + entry->meta.size + one->value.size);
+	else
+		change->tombstone_bytes += (int64_t)tombstone_bytes(entry->key);
 	change->replaced_bytes += (int64_t)row_bytes(entry->key, &one->row);
 }
 
@@ -351,6 +353,10 @@ static enum err write_row(struct one *one)
 	merge->sender_revision = one->entry->revision;
 	if (!e && visible && shown.present)
 		e = delete_first(one);
+	if (!e && merge->takes_own_dots) {
+		one->unknown[one->unknown_count] = merge_take_own_dot(merge);
+		one->has_own_write = true;
+	}
 	if (!e)
 		e = put_row(one, &shown, visible);
 	one->shown_at = visible ? merge->last : one->row.visible_revision;
