@@ -383,11 +383,10 @@ static void do_restore(struct doing *doing)
 	faults_stop_for_image(site);
 	faults_set_back(site, IMAGE_BACKUP, !roll_back);
 	faults_forget(site);
-	/* It may use the dots of the kept database again, which nothing can detect. */
-	if (roll_back && site->images[IMAGE_KEPT].disk) {
-		sim_disk_free(site->images[IMAGE_KEPT].disk);
-		site->images[IMAGE_KEPT].disk = NULL;
-	}
+	/* It may use dots again that only an image has, which nothing can detect. */
+	for (unsigned i = 0; roll_back && i < doing->world->site_count; i++)
+		if (doing->world->sites[i]->images[IMAGE_KEPT].disk)
+			site_drop_images(doing->world->sites[i]);
 	site->may_reuse = roll_back;
 	world_count(doing->world, roll_back ? SEEN_ROLLED_BACK : SEEN_RESTORED);
 	world_tell(doing->world, "    %s is set back to %lld%s", site_name(site),
@@ -399,7 +398,8 @@ static void do_restore(struct doing *doing)
 }
 
 /* A copy that became a site of its own needs a peer that is not its original.  A hub that writes
- * windows in parts would pass single parts on, but no real twin has two sites at once. */
+ * windows in parts would pass single parts on, and one that has lost data recovers from only
+ * one site.  No real twin has two sites at once. */
 static bool may_clone(const struct sim_site *site)
 {
 	const struct world *world = site->world;
@@ -408,7 +408,8 @@ static bool may_clone(const struct sim_site *site)
 	if (plan->topology == TOPOLOGY_TWIN) {
 		const struct sim_site *twin = world->sites[world->circles + site->circle];
 
-		return !site->is_hub && !twin->is_readmitting && !site_changes_alone(twin);
+		return !site->is_hub && !twin->is_readmitting && !site_changes_alone(twin) &&
+		       !twin->host->images[IMAGE_KEPT].disk;
 	}
 	if (plan->topology == TOPOLOGY_STAR)
 		return plan->sites >= 3 && site->number;

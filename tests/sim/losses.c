@@ -7,6 +7,7 @@
 #include "tests/sim/etcd.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/removal.h"
+#include "tests/sim/topology.h"
 
 #include <assert.h>
 
@@ -99,7 +100,8 @@ static bool may_lose(const struct sim_site *host)
 			return false;
 	for_each_guest (site, host)
 		if (world->sites[world->circles + site->circle]->is_readmitting ||
-		    !site->self.incarnation)
+		    !site->self.incarnation ||
+		    (site->is_hub && topology_has_clone(world, site->circle)))
 			return false;
 	return !host->etcd && faults_may_copy(host);
 }

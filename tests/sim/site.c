@@ -719,8 +719,8 @@ bool site_reject(struct sim_site *site)
 
 static void became_ready(struct sim_site *site)
 {
-	/* A new incarnation may wait for an etcd that is full. */
-	site->was_ready &= !site->etcd || site_is_ready(site);
+	/* A new incarnation may wait for an etcd that is full, or for a slow scan. */
+	site->was_ready &= site_is_ready(site);
 	if (site->was_ready || !site_is_ready(site))
 		return;
 	site->was_ready = true;
