@@ -55,6 +55,15 @@ void horizon_close(struct engine *engine)
 	job_add(&job->job);
 }
 
+/* A new peer may be a copy of a known one, and know what that one was told.  The new twin of a site
+ * is one that the hub has created again, so it knows nothing unless the site was rolled back. */
+int64_t horizon_of_new_peer(const struct engine *engine)
+{
+	return engine->record_count > 1 && !ledger_is_site_of_twin(&engine->config.ledger)
+		       ? HORIZON_OPEN
+		       : 0;
+}
+
 void horizon_agree(struct engine *engine, const struct site *peer, int64_t common)
 {
 	struct peer_record *record = peer_record_of(engine, peer);

@@ -18,6 +18,8 @@
 
 /* Before anything is written in this life. */
 void horizon_close(struct engine *engine);
+/* For the record of a peer that this server has just met, and counted. */
+int64_t horizon_of_new_peer(const struct engine *engine);
 /* The peer and this site have found that their histories are one up to the revision. */
 void horizon_agree(struct engine *engine, const struct site *peer, int64_t common);
 /* Whether the peer may be told of the log; makes it so, which takes a commit. */

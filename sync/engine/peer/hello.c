@@ -11,6 +11,7 @@
 #include "sync/engine/decision/site_holds.h"
 #include "sync/engine/gate/after_cut.h"
 #include "sync/engine/gate/gated.h"
+#include "sync/engine/incarnation/horizon.h"
 #include "sync/engine/incarnation/memory.h"
 #include "sync/engine/incarnation/proofs.h"
 #include "sync/engine/peer/edit_merging.h"
@@ -292,9 +293,7 @@ static struct peer_record *record_for(struct engine *engine, const struct site *
 		return NULL;
 	engine->records = grown;
 	record = &grown[engine->record_count++];
-	/* Who has no record may be a copy of a peer that has one, and know what that was told. */
-	*record = (struct peer_record){.site = *site,
-				       .horizon = engine->record_count > 1 ? HORIZON_OPEN : 0};
+	*record = (struct peer_record){.site = *site, .horizon = horizon_of_new_peer(engine)};
 	return record;
 }
 
