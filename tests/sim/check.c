@@ -293,8 +293,8 @@ void site_add_stored(const struct sim_site *site, unsigned key, struct known *kn
 	struct node_clock clock = {0};
 	enum err e = clock_load(&clock, &reader);
 
-	if (!e && site->engine->recovery.groups >> GROUP_CORE & 1) /* as in losses_vector() */
-		e = vector_subtract(&clock.groups[GROUP_CORE].now, &site->engine->recovery.own);
+	if (!e && losses_is_recovering(site))
+		e = losses_drop_lost(site->world, &clock.groups[GROUP_CORE].now);
 	if (e)
 		world_fail(site->world, "I20", "%s: clock: %s", site_name(site), err_name(e));
 	add_claimed(site, &clock.groups[GROUP_CORE].now, key, known);

@@ -18,6 +18,22 @@ bool losses_is_recovering(const struct sim_site *site)
 	return site->engine->recovery.groups;
 }
 
+enum err losses_drop_lost(const struct world *world, struct vector *vector)
+{
+	struct vector lost = {0};
+	enum err e = ERR_OK;
+
+	for (unsigned i = 0; !e && i < world->oracle.count; i++) {
+		const struct sim_write *write = &world->oracle.writes[i];
+
+		if (write->lost && !world->keys[write->key].is_event)
+			e = vector_add(&lost, &write->actor, write->revision, write->revision);
+	}
+	e = e ? e : vector_subtract(vector, &lost);
+	vector_fini(&lost);
+	return e;
+}
+
 void losses_vector(const struct sim_site *site, enum group group, struct vector *ret_vector)
 {
 	enum err e = engine_vector(site->engine, group, ret_vector);

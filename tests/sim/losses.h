@@ -15,6 +15,8 @@
 /* Returns false if the step is of another kind. */
 bool losses_step(struct world *world, const struct step *step);
 bool losses_is_recovering(const struct sim_site *site);
+/* Removes the writes that no site has from a vector that a recovery has yet to check. */
+enum err losses_drop_lost(const struct world *world, struct vector *vector);
 /* The vector of a running site, without the claims that an unfinished recovery has yet to check. */
 void losses_vector(const struct sim_site *site, enum group group, struct vector *ret_vector);
 
