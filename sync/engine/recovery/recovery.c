@@ -64,10 +64,31 @@ static enum err add_earlier(const struct merge *merge, int64_t revision, struct 
 	return e;
 }
 
+/* The writes since the repair are intact.  The peer can have some of them if this database is a
+ * copy that was taken during the recovery. */
+static enum err add_later(const struct merge *merge, struct vector *proven)
+{
+	const struct engine *engine = merge->engine;
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && i < merge->local.count; i++) {
+		const struct vector_entry *entry = &merge->local.entries[i];
+		const struct interval *newest =
+			&entry->revisions.intervals[entry->revisions.count - 1];
+
+		if (!memcmp(&entry->actor.site, &engine->clock.self.site, SITE_BYTES) &&
+		    newest->last > engine->recovery.revision)
+			e = vector_add(proven, &entry->actor,
+				       MAX(newest->first, engine->recovery.revision + 1),
+				       newest->last);
+	}
+	return e;
+}
+
 enum err recovery_context(struct merge *merge, struct bytes key, struct vector *proven,
 			  bool *ret_is_affected)
 {
-	struct intact_key intact;
+	struct intact_key intact = {0};
 	struct bytes value;
 	bool found = false;
 	enum err e;
@@ -79,10 +100,11 @@ enum err recovery_context(struct merge *merge, struct bytes key, struct vector *
 	*ret_is_affected = found || merge->engine->recovery.affects_all;
 	if (!e && found)
 		e = intact_key_decode(value, &intact);
-	if (e || !found)
-		return e;
-	*proven = intact.seen;
-	return intact.revision ? add_earlier(merge, intact.revision, proven) : ERR_OK;
+	if (!e && found)
+		*proven = intact.seen;
+	if (!e && found && intact.revision)
+		e = add_earlier(merge, intact.revision, proven);
+	return e || !*ret_is_affected ? e : add_later(merge, proven);
 }
 
 /* A deletion leaves no dot, so it is known to be old only if the peer has nothing new at all. */
