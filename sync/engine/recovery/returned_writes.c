@@ -49,6 +49,16 @@ static hlc_stamp stamp_of(const struct birth *birth)
 	return birth->count ? birth->cells[0].siblings[0].stamp : 0;
 }
 
+static bool has_seen_all(const struct context *context, const struct birth *birth)
+{
+	for (size_t i = 0; i < birth->count; i++)
+		for (size_t j = 0; j < birth->cells[i].count; j++)
+			if (!context_has(context, &birth->cells[i].siblings[j].dot))
+				return false;
+	return context_has(context, &birth->dot);
+}
+
+/* A birth with an unseen write proves nothing, because that write may have ended the held one. */
 static bool has_replaced_birth(const struct narrowing *narrowing, const struct birth *held)
 {
 	for (size_t i = 0; i < narrowing->state->count; i++) {
@@ -56,7 +66,7 @@ static bool has_replaced_birth(const struct narrowing *narrowing, const struct b
 
 		if (stamp_of(other) < stamp_of(held) &&
 		    !state_birth(narrowing->holder->state, &other->dot) &&
-		    context_has(narrowing->holder->context, &other->dot))
+		    has_seen_all(narrowing->holder->context, other))
 			return true;
 	}
 	return false;
