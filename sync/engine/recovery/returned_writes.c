@@ -30,10 +30,13 @@ struct narrowing {
 static enum err cut_before(const struct narrowing *narrowing, const struct dot *dot)
 {
 	const struct vector *vector = narrowing->context->vector;
+	const struct vector *holders = narrowing->holder->context->vector;
 	enum err e;
 
+	/* Whichever side compares first, the other lacks one of the writer's incarnations. */
 	if (!loss_record_is_doubted(vector, dot) &&
-	    !has_other_incarnation(vector, narrowing->holder->context->vector, &dot->actor.site))
+	    !has_other_incarnation(vector, holders, &dot->actor.site) &&
+	    !has_other_incarnation(holders, vector, &dot->actor.site))
 		return ERR_OK;
 	e = vector == narrowing->room ? ERR_OK : vector_copy(vector, narrowing->room);
 	if (e)
