@@ -186,6 +186,7 @@ static enum err make_plan(struct rebuild *rebuild)
 	e = row_plan_make(plan, rebuild->problem);
 	outcome->losses |= own->losses;
 	outcome->head = own->head;
+	outcome->swept = own->sweeping;
 	outcome->corrected_pages =
 		own->small->corrected_pages + image_facts(own->image).corrected_frames;
 	if (!outcome->lost_from && own->losses & (LOSS_TAIL | LOSS_OUTDATED))

@@ -55,6 +55,7 @@ struct rebuild_donor {
 struct rebuild_outcome {
 	unsigned losses;     /* enum rebuild_loss */
 	int64_t head;	     /* the newest revision that the damaged database shows */
+	int64_t swept;	     /* a compaction may have removed rows up to this revision */
 	int64_t lost_from;   /* the first revision that may have lost a row; 0: there is none */
 	int64_t lost_values; /* the number of placeholders */
 	int64_t corrected_pages, dropped_rows;

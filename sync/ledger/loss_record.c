@@ -3,6 +3,8 @@
 
 #include "sync/group.h"
 
+#include <assert.h>
+
 void loss_record_fini(struct loss_record *record)
 {
 	vector_fini(&record->lost);
@@ -57,6 +59,7 @@ static enum err mark_doubted(const struct vector *doubted, struct vector *vector
 		const struct revset *revisions = &doubted->entries[i].revisions;
 		const struct actor actor = doubt_actor(doubted->entries[i].actor);
 
+		assert(revisions->count); /* A vector has no empty entries. */
 		e = vector_add(vector, &actor, revisions->intervals[0].first,
 			       revset_last(revisions));
 	}

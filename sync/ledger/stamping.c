@@ -227,6 +227,50 @@ static enum err write_state(struct stamping *stamping)
 	return e ? e : spec_base_note_write(stamper, stamping->apply, &spec_write);
 }
 
+static bool lacks_a_column(const struct object *object, const struct object *of)
+{
+	size_t found = 0;
+
+	for (size_t i = 0; i < object->count && found < of->count; i++)
+		found += column_id_equal(&object->columns[i].id, &of->columns[found].id);
+	return found < of->count;
+}
+
+/* Records for a repair what the write removes (row_meta.h).  Under update-wins, each earlier write
+ * was a birth, so a deletion cannot list them all. */
+static enum err list_removed(struct stamping *stamping, struct row_meta *meta)
+{
+	const struct stamp_row *row = stamping->row;
+	bool update_wins = stamping->policy.policy.update_wins;
+	size_t count = row->tombstone
+			       ? (update_wins ? 0 : stamping->old.count)
+			       : row->old_present &&
+					 (update_wins ||
+					  lacks_a_column(&stamping->object, &stamping->old_object));
+
+	if (!count)
+		return ERR_OK;
+	meta->touches = arena_calloc(&stamping->stamper->arena, count, sizeof(*meta->touches));
+	if (!meta->touches)
+		return fault(ERR_NOMEM, "%zu removed births", count);
+	for (; meta->touch_count < count; meta->touch_count++)
+		meta->touches[meta->touch_count] =
+			row->tombstone ? stamping->old.births[meta->touch_count].dot
+				       : (struct dot){identity_self(stamping->stamper->identity),
+						      row->revision};
+	return ERR_OK;
+}
+
+static enum err finish_row(struct stamping *stamping, struct row_meta *meta, struct bytes *ret_meta)
+{
+	const struct stamp_row *row = stamping->row;
+	enum err e = list_removed(stamping, meta);
+
+	return e ? e
+		 : stamper_row(stamping->stamper, meta, row->revision, row->key, row->value,
+			       &stamping->stamper->arena, ret_meta);
+}
+
 /* The fast path.  Most keys have no conflicting versions and no pending change.  The new metadata
  * then follows from the old, and no other record changes.  An empty result selects the general
  * path. */
@@ -254,10 +298,7 @@ static enum err write_meta(struct stamping *stamping, struct bytes *ret_meta)
 		return e;
 	meta = (struct row_meta){.claims = old.claims, .claim_count = old.claim_count};
 	e = meta_write(&write, &stamping->policy.policy, old.state, &stamper->arena, &meta.state);
-	if (e || !meta.state.size)
-		return e;
-	return stamper_row(stamper, &meta, row->revision, row->key, row->value, &stamper->arena,
-			   ret_meta);
+	return e || !meta.state.size ? e : finish_row(stamping, &meta, ret_meta);
 }
 
 static enum err encode_row(struct stamping *stamping, struct bytes *ret_meta)
@@ -272,9 +313,7 @@ static enum err encode_row(struct stamping *stamping, struct bytes *ret_meta)
 	};
 	enum err e = meta_encode(&stamping->new, &shown, arena, &meta.state);
 
-	return e ? e
-		 : stamper_row(stamping->stamper, &meta, row->revision, row->key, row->value, arena,
-			       ret_meta);
+	return e ? e : finish_row(stamping, &meta, ret_meta);
 }
 
 /* A write of another UID ends an object too.  A hub on etcd sees a delete and a later create as

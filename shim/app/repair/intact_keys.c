@@ -9,6 +9,8 @@
 #include "sync/merge/effect.h"
 #include "sync/merge/meta.h"
 
+#include <sys/param.h>
+
 /* The rows of one key, read in the order of their revisions. */
 struct key_history {
 	struct sync_spaces *spaces;
@@ -18,6 +20,7 @@ struct key_history {
 	struct bytes name; /* of the key in that space */
 	struct intact_key intact;
 	struct row visible; /* the newest visible row; version is 0 unless the key is live */
+	struct row before;  /* the visible row before that one */
 	bool is_lost;
 	/* The writes of the newest object.  They are evidence unless its value is lost. */
 	struct revision_list rows, dots;
@@ -83,6 +86,26 @@ static enum err end_object(struct key_history *history)
 				      &history->dots);
 }
 
+/* Notes the lost writes whose effects a client's write may have removed (write_evidence.h). */
+static enum err note_removal(struct key_history *history, const struct row *row,
+			     const struct row_meta *meta)
+{
+	const struct row *before = &history->before;
+	struct interval unseen = {MAX(row_main(before->rev) + 1, row->create_revision),
+				  row_main(row->rev) - 1};
+	bool follows = row->create_revision == before->create_revision &&
+		       row->version == before->version + 1;
+	enum err e = ERR_OK;
+
+	if (row->flags & (ROW_MERGED | ROW_INVISIBLE) || !row->meta.size)
+		return ERR_OK;
+	if (row->version ? meta->touch_count && !follows : !meta->touch_count)
+		return revision_list_add_run(&history->space->evidence.removed, unseen);
+	for (size_t i = 0; !e && i < meta->touch_count; i++)
+		e = note_dot(history, row, &meta->touches[i]);
+	return e;
+}
+
 /* A state with an actor's dot reflects all earlier writes of that actor to the key. */
 static enum err add_dots(struct key_history *history, const struct row *row)
 {
@@ -94,6 +117,8 @@ static enum err add_dots(struct key_history *history, const struct row *row)
 	struct dot birth;
 	enum err e = row_meta_decode(row->meta, &history->scratch, &meta);
 
+	if (!e)
+		e = note_removal(history, row, &meta);
 	if (e || !meta.state.size)
 		return e;
 	if (shown.present && history->is_lost)
@@ -137,8 +162,9 @@ static enum err read_visible(struct key_history *history, const struct row *row)
 	struct bytes stored;
 	enum err e = stored_value_open(conn, row->rev, &stored);
 
-	history->visible =
-		(struct row){.create_revision = row->create_revision, .version = row->version};
+	history->before = history->visible;
+	history->visible = (struct row){
+		.rev = row->rev, .create_revision = row->create_revision, .version = row->version};
 	history->is_lost = false;
 	arena_reset(&history->values);
 	if (stored.size && row->version) {
@@ -184,15 +210,14 @@ static enum err add_row(struct key_history *history, const struct row *row)
 			       : delete_row(history->spaces->conn, row->rev);
 	if (!e)
 		e = revision_list_add(&history->rows, row_main(row->rev));
-	if (!e && !row->version && !history->is_lost)
-		e = end_object(history);
 	/* A client's deletion without metadata was made while sync was not running, and counts. */
-	if (e || (!row->meta.size && !row->version && row->flags & ROW_MERGED))
-		return e;
-	/* During an unfinished recovery, a write proves only what its own state shows. */
-	if (!earlier->groups || row_main(row->rev) <= earlier->revision)
-		history->intact.revision = row_main(row->rev);
-	return add_dots(history, row);
+	if (!e && (row->meta.size || row->version || !(row->flags & ROW_MERGED))) {
+		/* During an unfinished recovery, a write proves only what its own state shows. */
+		if (!earlier->groups || row_main(row->rev) <= earlier->revision)
+			history->intact.revision = row_main(row->rev);
+		e = add_dots(history, row);
+	}
+	return e || row->version || history->is_lost ? e : end_object(history);
 }
 
 static enum err end_key(struct key_history *history)

@@ -122,8 +122,8 @@ static enum err add_own_within(const struct stored_space *space, struct interval
 	return e;
 }
 
-/* Without a recovery, no resync gives the peer's dots back before clients can delete their keys.
- * So the candidates are only writes that are certainly lost, and are not acknowledged. */
+/* These writes are certainly lost, and are not acknowledged.  Without a recovery they are the only
+ * candidates, because no resync gives the peer's dots back before clients can delete their keys. */
 static enum err add_unreadable(struct stored_space *space, struct vector *candidates)
 {
 	struct revision_list *unreadable = &space->evidence.unreadable;
@@ -137,6 +137,26 @@ static enum err add_unreadable(struct stored_space *space, struct vector *candid
 		run.first = MAX(run.first, space->acked + 1);
 		e = add_own_within(space, run, candidates);
 	}
+	return e;
+}
+
+/* Adds the writes in the range, except those whose effects a client may have removed.  If all rows
+ * from before the last compaction are lost, the deletions among them count as lost too. */
+static enum err add_unremoved(const struct sync_spaces *spaces, struct stored_space *space,
+			      struct interval range, struct vector *candidates)
+{
+	struct revision_list *removed = &space->evidence.removed;
+	struct vector own = {0};
+	enum err e = ERR_OK;
+
+	if (spaces->rows.count && spaces->rows.runs[0].first <= spaces->old_swept)
+		e = revision_list_add_run(removed, (struct interval){1, spaces->old_swept});
+	revision_list_sort(removed);
+	if (!e)
+		e = add_own_within(space, range, &own);
+	if (!e)
+		e = write_evidence_find_lost(&spaces->rows, removed, &own, candidates);
+	vector_fini(&own);
 	return e;
 }
 
@@ -170,8 +190,9 @@ static enum err describe_loss(struct sync_spaces *spaces, struct stored_space *s
 	if (!e)
 		e = add_pending(spaces, space, record->needs_peer, &candidates);
 	if (!e)
-		e = record->needs_peer ? add_own_within(space, unacked, &candidates)
-				       : add_unreadable(space, &candidates);
+		e = add_unreadable(space, &candidates);
+	if (!e && record->needs_peer)
+		e = add_unremoved(spaces, space, unacked, &candidates);
 	if (!e && record->needs_peer)
 		e = vector_merge(&record->doubted, &space->recovery.own);
 	else if (!e && space->evidence.unreadable.count)

@@ -30,7 +30,8 @@ struct sync_spaces {
 	const char *data_dir;
 	bool is_hub;
 	bool may_lack_identities;
-	int64_t old_head; /* of the damaged database */
+	int64_t old_head;  /* of the damaged database */
+	int64_t old_swept; /* a compaction may have removed its rows up to this revision */
 	struct stored_space *list;
 	char main_prefix[SPACE_BYTES_MAX + 1]; /* of the site, or of a hub's shared sites */
 	struct stored_space *last_found;

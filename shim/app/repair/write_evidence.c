@@ -3,11 +3,15 @@
 
 #include "shim/base/grow.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
-static enum err add_run(struct revision_list *list, struct interval run)
+enum err revision_list_add_run(struct revision_list *list, struct interval run)
 {
+	assert(run.first > 0);
+	if (run.first > run.last)
+		return ERR_OK;
 	if (list->count == list->capacity &&
 	    !grow_on_heap(&list->runs, &list->capacity, 16, sizeof(*list->runs)))
 		return fault(ERR_NOMEM, "a list of %zu revisions", list->count + 1);
@@ -17,7 +21,7 @@ static enum err add_run(struct revision_list *list, struct interval run)
 
 enum err revision_list_add(struct revision_list *list, int64_t revision)
 {
-	return add_run(list, (struct interval){revision, revision});
+	return revision_list_add_run(list, (struct interval){revision, revision});
 }
 
 enum err revision_list_move(struct revision_list *into, struct revision_list *from)
@@ -25,7 +29,7 @@ enum err revision_list_move(struct revision_list *into, struct revision_list *fr
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; !e && i < from->count; i++)
-		e = add_run(into, from->runs[i]);
+		e = revision_list_add_run(into, from->runs[i]);
 	from->count = 0;
 	return e;
 }
@@ -63,6 +67,7 @@ void write_evidence_fini(struct write_evidence *evidence)
 {
 	revision_list_fini(&evidence->dots);
 	revision_list_fini(&evidence->unreadable);
+	revision_list_fini(&evidence->removed);
 }
 
 /* Returns the newest run that begins at or before the revision, or zeros. */
@@ -97,6 +102,7 @@ static enum err search_range(struct gap_search *search, const struct actor *acto
 		struct interval dot = run_before(search->dots, range.last);
 		struct interval shown = row.last >= dot.last ? row : dot;
 
+		assert(shown.first <= range.last); /* The search moves towards older revisions. */
 		if (shown.last < range.last) {
 			e = vector_add(search->lost, actor, MAX(shown.last + 1, range.first),
 				       range.last);

@@ -4,6 +4,11 @@
  * A write has survived if a row has its revision, or if a state has its dot.  The rows of a key
  * whose value is lost do not count, because sync never sends such a key.
  *
+ * A write that has no row must still not return if a client has removed its object or its field.  A
+ * deletion names the births that it has ended, so they count as surviving.  Other removals, and a
+ * compaction, leave only a range of revisions in which such a write may lie.  Those revisions stay
+ * in the vector as doubted, so their writes are listed if they return (sync/ledger/loss_record.h).
+ *
  * Ownership: zeroed memory .. revision_list_fini().  Threads: one.  Errors: NOMEM (a fault). */
 #ifndef SHIM_APP_REPAIR_WRITE_EVIDENCE_H
 #define SHIM_APP_REPAIR_WRITE_EVIDENCE_H
@@ -21,6 +26,8 @@ struct revision_list {
 };
 
 enum err revision_list_add(struct revision_list *list, int64_t revision);
+/* Adds nothing if the run is empty. */
+enum err revision_list_add_run(struct revision_list *list, struct interval run);
 /* Appends `from`, and empties it. */
 enum err revision_list_move(struct revision_list *into, struct revision_list *from);
 /* Sorts the list, and joins runs that touch. */
@@ -31,6 +38,7 @@ void revision_list_fini(struct revision_list *list);
 struct write_evidence {
 	struct revision_list dots; /* of this server in states, unless the row has that revision */
 	struct revision_list unreadable; /* the writes of keys whose values are lost */
+	struct revision_list removed;	 /* may include writes whose effects a client has removed */
 };
 
 void write_evidence_fini(struct write_evidence *evidence);

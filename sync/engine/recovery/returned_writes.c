@@ -3,6 +3,8 @@
 
 #include "sync/ledger/loss_record.h"
 
+#include <assert.h>
+
 /* Whether `vector` has an incarnation of the site that `other` has never heard of. */
 static bool has_other_incarnation(const struct vector *vector, const struct vector *other,
 				  const struct site *site)
@@ -107,6 +109,7 @@ enum err returned_writes_narrow(const struct side *holder, const struct state *s
 	const struct narrowing narrowing = {holder, state, context, room};
 	enum err e = ERR_OK;
 
+	assert(!room->count && holder->context != context);
 	for (size_t i = 0; !e && i < holder->state->count; i++) {
 		const struct birth *held = &holder->state->births[i];
 		const struct birth *other = state_birth(state, &held->dot);
