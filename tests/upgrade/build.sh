@@ -15,6 +15,7 @@ declare -A commits=(
 	[0.4.0]=59c0cc44c0d2d72aa58611397385eb9fbd8bae12
 	[0.5.0]=5404dbf4544ef9dce34de5dab2ac0c7d4a1a7c0a
 	[0.6.0]=5de5b2d49e4eccf2289d00e0630d8c0d8e0d273f
+	[0.7.0]=0d25546bec35d0f00a23d829e5b590ddb5566607
 )
 
 build_program() {

@@ -13,7 +13,7 @@ part_seconds=800 part_jobs=2
 . tests/lib/parts.sh
 
 part "from_$version" tests/upgrade/scenarios.py build/kedge ${1:+--long}
-if [ -z "${1:-}" ]; then # The short selection also has the scenarios that need the release before the last.
+if [ -z "${1:-}" ]; then # The short selection also has the scenarios that need release 0.5.0.
 	version=0.5.0
 	OLD_KEDGE=$(tests/upgrade/build.sh $version) || exit
 fi
