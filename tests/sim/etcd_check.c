@@ -4,6 +4,7 @@
 #include "shim/base/crc32c.h"
 #include "sync/etcd/txn.h"
 #include "sync/ledger/journal.h"
+#include "sync/mirror/audit.h"
 #include "sync/mirror/reference.h"
 #include "tests/sim/etcd.h"
 
@@ -458,7 +459,7 @@ static bool is_told(const struct sim_etcd *etcd, const struct stored *stored)
 	return !hold || !last || !last->is_outside || last->mod_revision <= hold->told;
 }
 
-/* Of a key that travels: whether hubs know what apiservers did last. */
+/* Whether the hubs have imported the last write of an apiserver to the key. */
 static bool is_known(const struct sim_etcd *etcd, unsigned key)
 {
 	const struct world *world = etcd->world;
@@ -479,13 +480,23 @@ static bool is_ours(const struct sim_etcd *etcd, unsigned key)
 	       world->keys[key].circle == world->sites[etcd->site]->circle;
 }
 
+/* A hub also imports most keys that do not replicate, to report the writes of users. */
+static bool is_imported(const struct sim_site *site, unsigned key)
+{
+	const struct world *world = site->world;
+
+	return is_ours(site->etcd, key) ||
+	       (site->running && world->keys[key].circle == site->circle &&
+		external_is_tracked(site->hold->mirror, bytes_of_string(world->keys[key].outside)));
+}
+
 /* Also while its watch is about to find that history is gone, which ends the hub's hold. */
 static bool is_behind(const struct sim_site *site)
 {
 	const struct sim_etcd *etcd = site->etcd;
 
 	for (unsigned key = 0; key < site->world->key_count; key++)
-		if (is_ours(etcd, key) && !is_known(etcd, key))
+		if (is_imported(site, key) && !is_known(etcd, key))
 			return true;
 	return site->hold && etcd->is_watch_due && site->hold->told < etcd->compacted;
 }

@@ -334,8 +334,7 @@ static enum err observe_row(void *context, const struct log_row *row)
 	if (key == KEYS_MAX)
 		world_fail(site->world, "I15", "%s: a key that nobody wrote: %.*s", site_name(site),
 			   (int)row->key.size, (const char *)row->key.data);
-	/* A hub that takes a twin over from etcd may import a key again that does not replicate. */
-	site->rows += !site->starting && (!site->etcd || site->world->keys[key].travels);
+	site->rows += !site->starting;
 	check_event(observing, key, row);
 	if (row->merged)
 		check_merge(observing, key, row);
