@@ -5,10 +5,11 @@
 #include "shim/base/small_file.h"
 #include "shim/base/user_path.h"
 #include "shim/pair/record.h"
+#include "shim/store/files/file_identity.h"
 #include "shim/store/store.h"
 
+#include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -329,21 +330,12 @@ enum err pair_state_remove(const char *data_dir, char problem[PAIR_PROBLEM_BYTES
 	return ERR_OK;
 }
 
-/* The device number is left out, because it may change at each boot. */
 void pair_state_disk(const char *data_dir, uint8_t ret_disk[PAIR_DISK_BYTES])
 {
-	char path[4096];
-	struct statx is;
-	int64_t birth[2] = {0};
+	struct file_identity identity;
 
+	static_assert(sizeof(identity) <= PAIR_DISK_BYTES, "the state holds the identity");
 	memset(ret_disk, 0, PAIR_DISK_BYTES);
-	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, data_dir);
-	if (statx(AT_FDCWD, path, 0, STATX_INO | STATX_BTIME, &is))
-		return;
-	if (is.stx_mask & STATX_BTIME) {
-		birth[0] = is.stx_btime.tv_sec;
-		birth[1] = is.stx_btime.tv_nsec;
-	}
-	memcpy(ret_disk, &is.stx_ino, sizeof(is.stx_ino));
-	memcpy(ret_disk + sizeof(is.stx_ino), birth, sizeof(birth));
+	if (file_identity_of(PATH_IN(data_dir, STORE_DB_NAME), &identity))
+		memcpy(ret_disk, &identity, sizeof(identity));
 }

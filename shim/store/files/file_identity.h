@@ -16,7 +16,7 @@
 
 #define FILE_IDENTITY_NAME "kedge.inode"
 
-/* The watermarks of sync store these bytes. */
+/* The watermarks of sync and the state of a pair store these bytes. */
 struct file_identity {
 	uint64_t inode;
 	int64_t birth_s; /* 0: the file system does not record it */
