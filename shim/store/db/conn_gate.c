@@ -2,33 +2,29 @@
 #include "shim/store/db/conn_gate.h"
 
 #include "shim/base/clock.h"
+#include "shim/base/condition.h"
 #include "shim/store/db/conn.h"
 
 #include <assert.h>
-#include <time.h>
 
 void conn_gate_init(struct conn_gate *gate)
 {
-	pthread_condattr_t attributes;
-
 	*gate = (struct conn_gate){0};
 	pthread_mutex_init(&gate->lock, NULL);
-	pthread_condattr_init(&attributes);
-	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-	pthread_cond_init(&gate->changed, &attributes);
-	pthread_condattr_destroy(&attributes);
+	condition_init(&gate->changed);
 	list_init(&gate->conns);
 }
 
 void conn_gate_fini(struct conn_gate *gate)
 {
+	assert(list_is_empty(&gate->conns) && !gate->inside_count && !gate->is_closed);
 	pthread_cond_destroy(&gate->changed);
 	pthread_mutex_destroy(&gate->lock);
 }
 
 void conn_gate_add(struct conn_gate *gate, struct conn *conn)
 {
-	assert(!conn->db && !conn->gate);
+	assert(!conn->db && !conn->gate && conn->before_use);
 	conn->gate = gate;
 	pthread_mutex_lock(&gate->lock);
 	list_append(&gate->conns, &conn->gate_node);
@@ -65,6 +61,7 @@ void conn_gate_leave(struct conn *conn)
 {
 	struct conn_gate *gate = conn->gate;
 
+	assert(conn->is_inside);
 	conn->is_inside = false;
 	pthread_mutex_lock(&gate->lock);
 	if (!--gate->inside_count && gate->is_closed)
@@ -72,41 +69,43 @@ void conn_gate_leave(struct conn *conn)
 	pthread_mutex_unlock(&gate->lock);
 }
 
-static struct timespec deadline_after(int timeout_ms)
+static void admit(struct conn_gate *gate)
 {
-	struct timespec now;
-	int64_t ns;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	ns = now.tv_nsec + timeout_ms * NS_PER_MS;
-	return (struct timespec){now.tv_sec + ns / NS_PER_SECOND, ns % NS_PER_SECOND};
+	gate->is_closed = false;
+	pthread_cond_broadcast(&gate->changed);
 }
 
 bool conn_gate_close(struct conn_gate *gate, int timeout_ms)
 {
-	const struct timespec deadline = deadline_after(timeout_ms);
+	const int64_t deadline_ns = clock_now_ns(&clock_system) + timeout_ms * NS_PER_MS;
 	bool is_empty;
 
 	pthread_mutex_lock(&gate->lock);
+	assert(!gate->is_closed);
 	gate->is_closed = true;
-	while (gate->inside_count &&
-	       !pthread_cond_timedwait(&gate->changed, &gate->lock, &deadline))
+	while (gate->inside_count && condition_wait_until(&gate->changed, &gate->lock, deadline_ns))
 		;
 	is_empty = !gate->inside_count;
 	if (is_empty) {
 		list_for_each (node, &gate->conns)
 			conn_suspend(container_of(node, struct conn, gate_node));
+	} else {
+		admit(gate);
 	}
 	pthread_mutex_unlock(&gate->lock);
-	if (!is_empty)
-		conn_gate_open(gate);
 	return is_empty;
 }
 
+/* A connection that stayed closed could not read any more once the database is deleted or moved. */
 void conn_gate_open(struct conn_gate *gate)
 {
 	pthread_mutex_lock(&gate->lock);
-	gate->is_closed = false;
-	pthread_cond_broadcast(&gate->changed);
+	assert(gate->is_closed && !gate->inside_count);
+	list_for_each (node, &gate->conns) {
+		struct conn *conn = container_of(node, struct conn, gate_node);
+
+		(void)conn->before_use(conn); /* After a failure, its next use tries again. */
+	}
+	admit(gate);
 	pthread_mutex_unlock(&gate->lock);
 }

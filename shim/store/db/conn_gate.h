@@ -2,11 +2,11 @@
 /* conn_gate.h - lets the writer close the connections of other threads, to replace their file.
  *
  * A connection is "inside" from conn_stmt() to conn_done(), and during a transaction.  At any other
- * time the writer may suspend it.  It then reopens at its next use, through its `before_use` hook.
+ * time the writer may suspend it.  Its `before_use` hook reopens it.
  *
  * Ownership: conn_gate_init() .. conn_gate_fini(), after all connections have been removed.
- * Threads: only the writer closes and opens the gate.  It holds the lock while it suspends the
- * connections, which only read and so do not wait for the disk when they are closed. */
+ * Threads: only the writer closes and opens the gate.  It holds the lock while it suspends and
+ * reopens the connections, which only read and so never wait for a sync. */
 #ifndef SHIM_STORE_DB_CONN_GATE_H
 #define SHIM_STORE_DB_CONN_GATE_H
 
@@ -41,6 +41,7 @@ void conn_gate_leave(struct conn *conn);
 /* Waits until no connection is inside, and suspends all of them.  Returns false, with the gate
  * open, if a connection is still inside after the timeout. */
 bool conn_gate_close(struct conn_gate *gate, int timeout_ms);
+/* Reopens the connections after a successful conn_gate_close(). */
 void conn_gate_open(struct conn_gate *gate);
 
 #endif
