@@ -19,7 +19,7 @@ static void admit_users(struct writer *writer)
 
 	conn_gate_open(&writer->readers);
 	/* Without the thread, the writer does the checkpoints itself. */
-	if (writer->started && writer->conn.db)
+	if (writer->started && writer->conn.db && place_holds(&store->place, store->db_path))
 		(void)checkpoint_start(&writer->checkpoint, store->db_path, store->config.no_fsync);
 }
 
@@ -65,6 +65,9 @@ static enum err prepare_install(struct writer *writer)
 
 		if (e && e != ERR_AGAIN)
 			return e;
+		/* The file may have moved during the copy.  The readers could not reopen it then. */
+		if (place_check(&writer->store->place, writer->store->db_path))
+			return ERR_STORAGE;
 		if (!e && exclude_users(writer) == REWRITE_NO_USERS)
 			return ERR_OK;
 		sqlite3_sleep(INSTALL_PAUSE_MS);
