@@ -19,21 +19,24 @@
 #include <unistd.h>
 
 #define PIECE_BYTES (16 * MIB)
+#define SAVED "the database was deleted while the server was running, so kedge has saved it. "
 
-/* Returns a duplicate of a descriptor whose file has or had this path, or -1. */
-static int duplicate(const glob_t *links, const char *path)
+/* Returns a duplicate of a descriptor whose file has or had this path, or -1.  With a place, it
+ * skips the files that a defragmentation has replaced, which have had the same path. */
+static int duplicate(const glob_t *links, const char *path, const struct place *place)
 {
 	const size_t size = strlen(path);
 
 	for (size_t i = 0; i < links->gl_pathc; i++) {
 		const char *link = links->gl_pathv[i];
+		const int fd = (int)strtol(strrchr(link, '/') + 1, NULL, 10);
 		char target[PATH_MAX + 32] = "";
 
 		if (readlink(link, target, sizeof(target) - 1) > 0 &&
 		    !strncmp(target, path, size) &&
-		    (!target[size] || !strcmp(target + size, " (deleted)")))
-			return fcntl((int)strtol(strrchr(link, '/') + 1, NULL, 10), F_DUPFD_CLOEXEC,
-				     0);
+		    (!target[size] || !strcmp(target + size, " (deleted)")) &&
+		    (!place || place_is_file(place, fd)))
+			return fcntl(fd, F_DUPFD_CLOEXEC, 0);
 	}
 	return -1;
 }
@@ -48,10 +51,10 @@ struct deleted_db deleted_db_open(const struct place *place, const char *db_path
 		return deleted;
 	(void)glob("/proc/self/fd/*", GLOB_NOSORT, NULL, &links);
 	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME " (deleted)", directory);
-	deleted.database = duplicate(&links, path);
+	deleted.database = duplicate(&links, path, place);
 	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME "-wal", directory);
 	if (deleted.database >= 0)
-		deleted.wal = duplicate(&links, path);
+		deleted.wal = duplicate(&links, path, NULL);
 	globfree(&links);
 	return deleted;
 }
@@ -114,9 +117,10 @@ void deleted_db_save(struct deleted_db *deleted, const char *data_dir)
 			  "saved",
 			  LOG_STRING("error", problem));
 	else
-		log_warn("the database was deleted while the server was running, so kedge has "
-			 "saved it. The next start uses this copy if " STORE_DB_NAME
-			 " is still missing",
+		log_warn(saved_db_is_due(data_dir)
+				 ? SAVED "The next start uses this copy if " STORE_DB_NAME
+					 " is still missing"
+				 : SAVED "To use it again, see the manual's how-to/repair-data.md",
 			 LOG_STRING("directory", directory));
 	close(deleted->database);
 	if (deleted->wal >= 0)
