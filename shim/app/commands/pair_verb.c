@@ -14,7 +14,6 @@
 #include "shim/pair/witness/witness_token.h"
 #include "shim/store/files/saved_db.h"
 #include "shim/store/store.h"
-#include "sync/enrol/file.h"
 #include "sync/enrol/site_keys.h"
 
 #include <signal.h>
@@ -93,13 +92,12 @@ static bool is_whole(struct bytes text)
 
 static int preview_join(const struct invocation *call)
 {
-	char database[PATH_MAX + NAME_MAX];
 	struct out out;
 
-	snprintf(database, sizeof(database), "%s/" STORE_DB_NAME, call->location.data_dir);
 	out_init(&out);
 	out_truth(&out, "dry-run", true);
-	out_truth(&out, "would-replace-database", !access(database, F_OK));
+	out_truth(&out, "would-replace-database",
+		  saved_db_or_database_exists(call->location.data_dir));
 	return verb_print(call, &out);
 }
 
@@ -118,18 +116,14 @@ int pair_join_run(const struct invocation *call)
 	return EXIT_OK;
 }
 
-static bool has_database(const char *data_dir)
-{
-	return file_exists(data_dir, STORE_DB_NAME) || saved_db_is_due(data_dir);
-}
-
 static int preview_leave(const struct invocation *call, const char *kept)
 {
 	struct out out;
 
 	out_init(&out);
 	out_truth(&out, "dry-run", true);
-	out_truth(&out, "would-keep-data", !kept[0] && has_database(call->location.data_dir));
+	out_truth(&out, "would-keep-data",
+		  !kept[0] && saved_db_or_database_exists(call->location.data_dir));
 	if (kept[0])
 		out_bytes(&out, "would-rename-database-to", bytes_of_string(kept));
 	return verb_print(call, &out);
@@ -159,7 +153,7 @@ static enum err leave(const char *data_dir, bool is_dry_run, char ret_kept[PAIR_
 	e = pair_check_removal(data_dir, ret_kept, problem);
 	if (is_dry_run)
 		return e;
-	if (!e && !ret_kept[0] && has_database(data_dir))
+	if (!e && !ret_kept[0] && saved_db_or_database_exists(data_dir))
 		e = site_keys_add(data_dir, true, problem);
 	if (e)
 		return e;
@@ -181,7 +175,7 @@ int pair_leave_run(const struct invocation *call)
 	if (kept[0])
 		plain_line(stdout, "This server has left the pair. Its database was renamed to %s.",
 			   kept);
-	else if (has_database(call->location.data_dir))
+	else if (saved_db_or_database_exists(call->location.data_dir))
 		puts("This server has left the pair and keeps its data.");
 	else
 		puts("This server has left the pair, and has no database. If an earlier attempt "

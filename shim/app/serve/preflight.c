@@ -13,6 +13,7 @@
 #include "shim/base/small_file.h"
 #include "shim/net/cert_dir.h"
 #include "shim/net/tls_check.h"
+#include "shim/store/files/saved_db.h"
 #include "sync/enrol/hub.h"
 #include "sync/host/rule_warnings.h"
 
@@ -78,7 +79,7 @@ static bool check_data_dir(const struct preflight *preflight)
 				 "choose another directory and copy the data with `kedge import "
 				 "FILE --data-dir DIR`",
 				 config->data_dir);
-	else if (!has_data(config->data_dir, STORE_DB_NAME) &&
+	else if (!has_data(config->data_dir, STORE_DB_NAME) && !saved_db_is_due(config->data_dir) &&
 		 members_refuse(config, why, sizeof(why)))
 		preflight_refuse(preflight, CONFIG_data_dir, "%s", why);
 	return true;

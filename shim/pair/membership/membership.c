@@ -242,7 +242,7 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
 		e = take_addresses(plan->addresses, &member, problem);
 	if (e)
 		return e;
-	if (!plan->overwrites && has(plan->data_dir, STORE_DB_NAME) &&
+	if (!plan->overwrites && saved_db_or_database_exists(plan->data_dir) &&
 	    !unused_store_is_in(plan->data_dir))
 		return refuse(problem,
 			      "cannot join the pair: the data directory has data, which the"
@@ -274,7 +274,7 @@ enum err pair_join(const struct pair_plan *plan, struct bytes token,
  * command has renamed it already, and the other steps are still needed then. */
 static enum err give_up_data(const char *data_dir, bool is_dry_run, char *ret_kept, char *problem)
 {
-	const bool has_database = has(data_dir, STORE_DB_NAME) || saved_db_is_due(data_dir);
+	const bool has_database = saved_db_or_database_exists(data_dir);
 	char path[PATH_MAX];
 	enum err e = set_aside_path(data_dir, "left", path, problem);
 

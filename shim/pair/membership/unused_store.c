@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/membership/unused_store.h"
 
-#include "shim/base/user_path.h"
 #include "shim/store/db/schema.h"
 #include "shim/store/db/wal.h"
 #include "shim/store/files/datadir.h"
+#include "shim/store/files/saved_db.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -57,10 +57,7 @@ bool unused_store_is_in(const char *data_dir)
 
 bool unused_store_may_have_data(const char *data_dir)
 {
-	char path[PATH_MAX];
-
-	snprintf(path, sizeof(path), "%s/" STORE_DB_NAME, data_dir);
-	return user_path_may_exist(path) &&
+	return saved_db_or_database_exists(data_dir) &&
 	       !(may_open(data_dir) && is_empty_up_to(data_dir, INT64_MAX));
 }
 

@@ -110,6 +110,11 @@ bool saved_db_is_due(const char *data_dir)
 	return !read_record(data_dir, &record, ignored) && record.is_due;
 }
 
+bool saved_db_or_database_exists(const char *data_dir)
+{
+	return user_path_may_exist(PATH_IN(data_dir, STORE_DB_NAME)) || saved_db_is_due(data_dir);
+}
+
 /* A link to the WAL that is in use must not stay in the copy's directory, and an empty directory
  * would count as a kept database. */
 static enum err forget(const char *data_dir, const char *directory, char *problem)

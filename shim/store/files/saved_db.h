@@ -24,6 +24,8 @@ void saved_db_record(const char *data_dir, const char *directory);
 
 /* Whether saved_db_put_back() would use a copy.  It needs no lock. */
 bool saved_db_is_due(const char *data_dir);
+/* Whether the next start finds a database, either in its place or as that copy. */
+bool saved_db_or_database_exists(const char *data_dir);
 /* Moves the copy into place if the database is missing, and then forgets it in any case. */
 enum err saved_db_put_back(const char *data_dir, char problem[PROBLEM_BYTES]);
 /* The same for a caller that has not locked the directory. */

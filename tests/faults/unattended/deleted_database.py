@@ -12,8 +12,8 @@ import sys
 
 from lib import put_files_back
 from checks import eventually, happens, require
-from machines import (PREFIX, TWIN, alerts, becomes_healthy, encode, hub_and_site, metric, run_all, single, status,
-                      values)
+from machines import (PREFIX, TWIN, Member, alerts, becomes_healthy, encode, hub_and_site, metric, run_all, single,
+                      status, values)
 
 BEFORE, AFTER = PREFIX + "before", PREFIX + "after"
 LOCAL = "/local"  # does not replicate
@@ -180,6 +180,25 @@ def copy_is_unwanted(site, why):
     require("but keeps it", (server.directory / "kedge.db.former-1/kedge.db").exists())
 
 
+def copy_counts_as_data(site):
+    server = single(site)
+    stop_without_database(server)
+    token = Member(site, "first").ask("pair", "create", "--address", site.new_address())["token"]
+    require("joining a pair needs --overwrite", "--overwrite" in server.command("pair", "join", token).stderr)
+    server.flags = ["--initial-cluster-state", "existing"]
+    server.start()
+    require("a server that requires a database uses the copy", AFTER in server.keys())
+
+
+def reset_while_running(site):
+    server = single(site)
+    server.put(BEFORE)
+    (server.directory / "kedge.seen").unlink()
+    stop_without_database(server)
+    log = server.log.read_text()
+    require("the log does not promise that the copy is used", "has saved it" in log and "next start uses" not in log)
+
+
 def copy_is_moved_away(site):
     hub, shop = hub_and_site(site)
     shop.put(PREFIX + "synced")
@@ -272,6 +291,6 @@ SCENARIOS = """in_an_outage:site in_an_outage:hub in_an_outage:site:kedge.db,ked
     replaced replaced:moved all_files_replaced keeps_its_lock with_another_problem
     stopped_anyway:kedge.db stopped_anyway:kedge.db,kedge.db-wal,kedge.db-shm stopped_anyway:kedge.db:hub
     stopped_anyway:kedge.db:single copy_is_unwanted:reset copy_is_unwanted:restored copy_is_moved_away
-    follower_is_restarted_anyway leader_ignores_its_copy
+    copy_counts_as_data reset_while_running follower_is_restarted_anyway leader_ignores_its_copy
     leader_whose_follower_is_lost leader_is_restarted_anyway leader_whose_follower_returns""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
