@@ -148,28 +148,28 @@ void checkpoint_stop(struct checkpoint *checkpoint)
 	(void)may_fold(checkpoint); /* SQLite would checkpoint when the connection is closed. */
 }
 
-bool checkpoint_empty_wal(struct checkpoint *checkpoint)
+static bool truncate_wal(struct checkpoint *checkpoint, int wait_ms)
 {
 	bool is_empty;
 
 	checkpoint_wait(checkpoint);
-	sqlite3_busy_timeout(checkpoint->conn->db, 0);
+	sqlite3_busy_timeout(checkpoint->conn->db, wait_ms);
 	is_empty = fold(checkpoint, SQLITE_CHECKPOINT_TRUNCATE);
 	sqlite3_busy_timeout(checkpoint->conn->db, WRITER_PATIENCE_MS);
 	return is_empty;
 }
 
+bool checkpoint_empty_wal(struct checkpoint *checkpoint)
+{
+	return truncate_wal(checkpoint, 0);
+}
+
 enum err checkpoint_clear_wal(struct checkpoint *checkpoint)
 {
 	struct conn *conn = checkpoint->conn;
-	bool is_empty;
 	int code;
 
-	checkpoint_wait(checkpoint);
-	sqlite3_busy_timeout(conn->db, RESTART_WAIT_MS);
-	is_empty = fold(checkpoint, SQLITE_CHECKPOINT_TRUNCATE);
-	sqlite3_busy_timeout(conn->db, WRITER_PATIENCE_MS);
-	if (!is_empty)
+	if (!truncate_wal(checkpoint, RESTART_WAIT_MS))
 		return checkpoint->failed ? checkpoint->failed : ERR_AGAIN;
 	code = pages_sync_wal(conn->db);
 	if (code == SQLITE_OK)

@@ -9,6 +9,7 @@
 #include "shim/store/vfs/seal.h"
 #include "shim/store/vfs/wal_format.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -200,7 +201,8 @@ static void empty_replaced_file(int fd)
 
 	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	if (!fstat(fd, &status) && !status.st_nlink && truncate(path, DB_PAGE_BYTES))
-		log_warn("cannot empty the former database file; it goes when it is closed",
+		log_warn("cannot truncate the replaced database file; its space is freed when the "
+			 "last process closes it",
 			 LOG_STRING("error", strerror(errno)));
 }
 
@@ -208,6 +210,7 @@ enum err successor_finish(const struct successor *successor)
 {
 	enum err e = sync_name(successor);
 
+	assert(successor->fd < 0); /* It is installed and unlocked. */
 	if (!e)
 		empty_replaced_file(successor->replaced_fd);
 	return e;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/store/vfs/append_buffer.h"
 
+#include <assert.h>
 #include <string.h>
 
 int append_buffer_flush(struct append_buffer *buffer, sqlite3_file *file)
@@ -22,6 +23,7 @@ int append_buffer_write(struct append_buffer *buffer, sqlite3_file *file, const 
 {
 	int64_t at;
 
+	assert(offset % DB_PAGE_BYTES == 0); /* so a page never crosses the end of the buffer */
 	if (offset < buffer->offset)
 		return file->pMethods->xWrite(file, page, DB_PAGE_BYTES, offset);
 	if (offset - buffer->offset >= (int64_t)APPEND_BUFFER_BYTES) {

@@ -64,6 +64,7 @@ static bool add(struct wal_gather *own, const void *from, int size, sqlite3_int6
 		own->gap_start = own->gap_end = 0;
 	memcpy(own->bytes + at, from, (size_t)size);
 	own->count = MAX(own->count, (int)at + size);
+	assert(own->gap_start <= own->gap_end && own->gap_end <= own->count);
 	return true;
 }
 

@@ -7,6 +7,8 @@
 #include "shim/store/write/rewrite.h"
 #include "shim/store/write/writer.h"
 
+#include <assert.h>
+
 #define TIMEOUT_NS (30 * NS_PER_SECOND) /* a member of a pair does not serve while it waits */
 /* Within this time, a connected peer confirms its last rows, and a short command ends. */
 #define GRACE_NS NS_PER_SECOND
@@ -16,6 +18,7 @@ void defragment_add(struct writer *writer, struct op *op)
 	struct defragment *job = &writer->defragment;
 	int64_t now_ns = clock_now_ns(&clock_system);
 
+	assert(!op->node.next);
 	if (!job->ops)
 		*job = (struct defragment){
 			.began_ns = now_ns, .progress_ns = now_ns, .timeout_ns = job->timeout_ns};
@@ -67,6 +70,7 @@ static enum err attempt(struct writer *writer, int64_t now_ns)
 	enum rewrite_users users;
 	enum err e;
 
+	assert(is_swept(writer) && !conn_in_transaction(&writer->conn));
 	if (job->is_rewritten)
 		return checkpoint_clear_wal(&writer->checkpoint);
 	e = place_check(&writer->store->place, writer->store->db_path);

@@ -7,6 +7,8 @@
 #include "shim/store/vfs/pages.h"
 #include "shim/store/write/writer.h"
 
+#include <assert.h>
+
 #define GATE_TIMEOUT_MS 50 /* new reads wait this long at most; a slice of a read takes a few ms */
 #define INSTALL_TRIES 10   /* before a finished copy is discarded */
 #define INSTALL_PAUSE_MS 100
@@ -81,6 +83,9 @@ static enum err switch_files(struct writer *writer, struct successor *successor)
 	struct store *store = writer->store;
 	enum err e;
 
+	/* The WAL belongs to the old file, and only the writer has that file open. */
+	assert(!writer->checkpoint.pages);
+	assert(writer->readers.is_closed && !writer->checkpoint.beside.started);
 	/* Otherwise some versions of SQLite delete the WAL, which the new file uses too. */
 	sqlite3_db_config(writer->conn.db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
 	conn_suspend(&writer->conn);
