@@ -27,8 +27,12 @@ static enum err defragment(void)
 
 static void assert_reads_from_the_file(const char *key)
 {
+	struct range_op range = {.key = bytes_of_string(key)};
+	struct range_result result;
+
 	rig.reader->conn.values = NULL;
-	assert_non_null(rig_get(&rig, key, 0));
+	assert_int_equal(store_range(rig.reader, &range, &rig.arena, &result), ERR_OK);
+	assert_int_equal(result.count, 1);
 }
 
 static int setup(void **state)
