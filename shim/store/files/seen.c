@@ -111,6 +111,8 @@ void seen_release(const char *data_dir)
 		return;
 	seen_open(&seen, data_dir);
 	seen_set(&seen, 0, seen.revision);
+	if (seen.fd >= 0 && fsync(seen.fd)) /* The old line would report a lost database. */
+		give_up(&seen, errno);
 	seen_close(&seen);
 }
 

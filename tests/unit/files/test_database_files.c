@@ -309,6 +309,21 @@ static void test_an_incomplete_copy_is_not_used(void **state)
 	assert_true(text_is("kedge.db", NULL) && text_is("kedge.db-wal", "original"));
 }
 
+/* Otherwise a power cut after `kedge pair leave` makes the next start report a lost database. */
+static void test_giving_up_the_database_is_recorded_durably(void **state)
+{
+	struct seen seen;
+
+	(void)state;
+	failing_start(0); /* No call fails, but the syncs are counted. */
+	failing_new_directory();
+	seen_open(&seen, ".");
+	seen_set(&seen, 1, 2);
+	seen_close(&seen);
+	FAILING((seen_release("."), 0));
+	assert_int_equal(failing_syncs(), 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -328,6 +343,7 @@ int main(void)
 		failing_test(test_the_saved_copy_is_not_used_after_a_run_of_an_older_release),
 		failing_test(test_the_saved_copy_is_only_for_the_next_start),
 		failing_test(test_an_incomplete_copy_is_not_used),
+		failing_test(test_giving_up_the_database_is_recorded_durably),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
