@@ -67,7 +67,7 @@ static enum err prepare_install(struct writer *writer)
 
 		if (e && e != ERR_AGAIN)
 			return e;
-		/* The file may have moved during the copy.  The readers could not reopen it then. */
+		/* If the file has moved during the copy, the readers could not reopen it. */
 		if (place_check(&writer->store->place, writer->store->db_path))
 			return ERR_STORAGE;
 		if (!e && exclude_users(writer) == REWRITE_NO_USERS)
