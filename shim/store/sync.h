@@ -175,6 +175,11 @@ struct keys_op {
 	/* A key whose newest row is not above this revision is shown with an empty meta.  Without
 	 * `values`, such a key comes from the index alone, and costs no read of the disk. */
 	int64_t meta_after;
+	/* If `to` is not 0, shows only the keys that have a row with a meta in (from, to].  The
+	 * last of those rows counts as the key's newest. */
+	struct {
+		int64_t from, to;
+	} stamped;
 };
 
 /* One key that is visible and alive, or of which sync knows something. */

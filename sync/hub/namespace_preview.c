@@ -43,7 +43,7 @@ static void finish(struct namespace_preview *preview, enum err e)
 static enum err count_in_store(struct namespace_preview *preview)
 {
 	char end[sizeof(preview->prefix)];
-	struct keys_op op = {.key = bytes_of_string(preview->prefix)};
+	struct keys_op op = {.key = bytes_of_string(preview->prefix), .meta_after = INT64_MAX};
 	struct store_keys *keys;
 	struct keys_row row;
 	int64_t revision;

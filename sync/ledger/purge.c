@@ -32,7 +32,7 @@ enum err purge_read_batch(struct space_reader *reader, struct bytes from, struct
 			  struct purge_batch *batch)
 {
 	const struct keys_op op = {from.size ? from : BYTES_LITERAL("/"), BYTES_LITERAL("0"),
-				   .values = false};
+				   .meta_after = INT64_MAX};
 	struct store_keys *keys = NULL;
 	struct keys_row row;
 	int64_t revision;

@@ -10,6 +10,7 @@
 #include "shim/store/read/read_deadline.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 struct keys_item {
 	struct bytes key; /* the index's */
@@ -23,6 +24,7 @@ struct store_keys {
 	bool values;
 	bool allows_lost;
 	int64_t meta_after;
+	int64_t stamped_from, stamped_to;
 	struct arena range; /* of end */
 	struct bytes end;
 
@@ -92,6 +94,8 @@ enum err store_keys_open(struct store_reader *reader, const struct keys_op *op,
 	keys->values = op->values;
 	keys->allows_lost = op->allows_lost;
 	keys->meta_after = op->meta_after;
+	keys->stamped_from = op->stamped.from;
+	keys->stamped_to = op->stamped.to;
 	arena_init(&keys->range, SIZE_MAX);
 	arena_init(&keys->slice, SIZE_MAX); /* KEYS_SLICE_BYTES and one row */
 	arena_init(&keys->one, SIZE_MAX);   /* one row */
@@ -123,11 +127,25 @@ static bool is_known(const struct index_pair *pair)
 	return pair_is_live(pair) || pair->newest.has_meta;
 }
 
+/* Under the index lock.  Moves `version` back to the last row that keys_op.stamped asks for. */
+static bool find_stamped(const struct store_keys *keys, struct bytes key, struct version *version)
+{
+	while (row_main(version->row) > keys->stamped_from) {
+		int64_t revision = row_main(version->row);
+
+		if (version->has_meta && revision <= keys->stamped_to)
+			return true;
+		revision = MIN(revision - 1, keys->stamped_to);
+		*version = index_pair(keys->reader->store->index, key, revision).newest;
+	}
+	return false;
+}
+
 /* Under the index lock. */
 static bool take_key(void *context, struct bytes key, const struct index_pair *pair)
 {
 	struct store_keys *keys = context;
-	struct keys_item *item;
+	struct keys_item item = {key, *pair};
 
 	if (keys->item_count == KEYS_SLICE_KEYS || keys->looked_at == KEYS_LOOKED_AT_MAX) {
 		keys->is_last = false;
@@ -135,12 +153,11 @@ static bool take_key(void *context, struct bytes key, const struct index_pair *p
 		return false;
 	}
 	keys->looked_at++;
-	if (!is_known(pair))
+	if (keys->stamped_to ? !find_stamped(keys, key, &item.pair.newest) : !is_known(pair))
 		return true;
-	item = &keys->items[keys->item_count++];
-	*item = (struct keys_item){key, *pair};
-	if (row_main(pair->newest.row) <= keys->meta_after)
-		item->pair.newest.has_meta = false;
+	if (row_main(item.pair.newest.row) <= keys->meta_after)
+		item.pair.newest.has_meta = false;
+	keys->items[keys->item_count++] = item;
 	return true;
 }
 

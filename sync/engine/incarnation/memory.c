@@ -2,6 +2,9 @@
 #include "sync/engine/incarnation/memory.h"
 
 #include "sync/engine/incarnation/proofs.h"
+#include "sync/engine/pass.h"
+
+#include <sys/param.h>
 
 struct comparing {
 	struct engine *engine;
@@ -161,35 +164,28 @@ int64_t memory_confirmed(const struct engine *engine)
 	return revision;
 }
 
-struct looking { /* for a row of the group */
-	const struct engine *engine;
-	enum group group;
-	bool found;
-};
-
-static enum err look_at(void *context, const struct log_row *row)
-{
-	struct looking *looking = context;
-	enum group group;
-
-	looking->found |=
-		row->meta.size &&
-		scope_tells(looking->engine->stamper->scope, row->key, row->meta, &group) &&
-		group == looking->group;
-	return ERR_OK;
-}
-
 /* Whether the log has rows of the group above the newest point and up to where the peer has read
- * it: of those it would have a point. */
+ * it: of those it would have a point.  The index in memory has the answer. */
 static bool was_unread(struct engine *engine, enum group group, int64_t point, int64_t cursor)
 {
-	int64_t swept = store_swept(engine->store), head = store_settled(engine->store);
-	struct looking looking = {.engine = engine, .group = group};
-	enum err e =
-		space_log_all(&engine->reader, point > swept ? point : swept,
-			      cursor < head ? cursor : head, look_at, &looking, &looking.found);
+	const struct keys_op op = {.key = PASS_ALL,
+				   .end = PASS_ALL,
+				   .meta_after = INT64_MAX,
+				   .stamped = {MAX(point, store_swept(engine->store)), cursor}};
+	const struct scope *scope = engine->stamper->scope;
+	struct store_keys *keys;
+	struct keys_row row;
+	bool found = false;
+	int64_t head;
 
-	return !e && looking.found;
+	if (op.stamped.from >= cursor || space_keys_open(&engine->reader, &op, &keys, &head))
+		return false;
+	for (bool has_row;
+	     !found && !space_keys_next(&engine->reader, keys, &row, &has_row) && has_row;)
+		found = scope_covers(scope, row.key) &&
+			rules_find(scope->view.rules, row.key)->group == group;
+	store_keys_close(keys);
+	return found;
 }
 
 int64_t memory_cursor_end(const struct engine *engine, uint32_t incarnation)

@@ -22,23 +22,23 @@ int64_t own_end_recorded(const struct engine *engine)
 }
 
 /* The newest revision at which this engine provably had the store: in its records or its rows.
- * Only the rows above the records are read, which no peer has acknowledged. */
+ * The index in memory has the answer. */
 static enum err find_newest_own(struct engine *engine, int64_t *ret_revision)
 {
-	const struct keys_op op = {
-		.key = PASS_ALL, .end = PASS_ALL, .meta_after = own_end_recorded(engine)};
+	const struct keys_op op = {.key = PASS_ALL,
+				   .end = PASS_ALL,
+				   .meta_after = INT64_MAX,
+				   .stamped = {own_end_recorded(engine), INT64_MAX}};
 	struct store_keys *keys = NULL;
 	struct keys_row row;
-	enum group group;
 	bool found = true;
 	int64_t head;
 	enum err e = space_keys_open(&engine->reader, &op, &keys, &head);
 
-	*ret_revision = op.meta_after;
+	*ret_revision = op.stamped.from;
 	while (!e && found) {
 		e = space_keys_next(&engine->reader, keys, &row, &found);
-		if (!e && found && row.meta.size &&
-		    scope_tells(engine->stamper->scope, row.key, row.meta, &group))
+		if (!e && found && scope_covers(engine->stamper->scope, row.key))
 			*ret_revision = MAX(*ret_revision, row.newest_revision);
 	}
 	store_keys_close(keys);

@@ -446,6 +446,33 @@ static void test_a_scan_reads_only_the_metas_above_a_revision(void **state)
 	}
 }
 
+static void test_a_scan_finds_the_last_row_with_a_meta_in_an_interval(void **state)
+{
+	struct rig *rig = *state;
+	struct op op = {.kind = OP_APPLY, .in.apply = {write_keys, NULL}};
+	int64_t stamped;
+
+	assert_int_equal(rig_do(rig, &op), ERR_OK);
+	stamped = store_head(rig->store);
+	rig_put(rig, "k0007", "without a meta");
+	rig_put(rig, "k0007", "without a meta");
+	assert_int_equal(rig_do(rig, &op), ERR_OK);
+	for (int is_inside = 0; is_inside < 2; is_inside++) {
+		const struct keys_op range = {.key = BYTES_LITERAL("k0007"),
+					      .stamped = {stamped - is_inside, stamped + 2}};
+		struct store_keys *keys;
+		struct keys_row row;
+		int64_t revision;
+		bool found;
+
+		assert_int_equal(store_keys_open(rig->reader, &range, &keys, &revision), ERR_OK);
+		assert_int_equal(store_keys_next(keys, &row, &found), ERR_OK);
+		assert_int_equal(found, is_inside);
+		assert_true(!found || row.newest_revision == stamped);
+		store_keys_close(keys);
+	}
+}
+
 /* --- jumps ----------------------------------------------------------------------------------- */
 
 static struct {
@@ -742,6 +769,7 @@ int main(void)
 		TEST(test_impossible_numbers_are_noticed),
 		TEST(test_a_scan_goes_through_all_slices_of_its_range),
 		TEST(test_a_scan_reads_only_the_metas_above_a_revision),
+		TEST(test_a_scan_finds_the_last_row_with_a_meta_in_an_interval),
 		TEST(test_a_jump_leaves_the_past_behind),
 		TEST(test_without_notes_all_that_is_compacted_counts_as_swept),
 		TEST(test_a_sweep_noted_too_high_is_done_again),
