@@ -79,9 +79,10 @@ struct engine {
 	uint32_t heard_incarnation;	 /* the newest of this site that a peer spoke of */
 	uint64_t nonce;
 	struct list peers;
-	struct list jobs, later; /* of now, and for the next tick */
-	struct job *running;
-	bool is_job_scanning; /* The next job has set needs_slice, and no other job runs. */
+	struct list jobs, later;	  /* of now, and for the next tick */
+	struct job *running, *background; /* on the writer, and scanning outside the queue */
+	bool is_job_scanning; /* The next job has not finished a scan, and no other job runs. */
+	bool is_job_prepared; /* That scan follows its `prepare`, so the job will run. */
 	int64_t cut_max;      /* while a job runs: the head before it */
 	enum engine_phase phase;
 	enum show show;
@@ -96,13 +97,13 @@ struct engine {
 	enum err failure;	       /* that has ended the engine */
 	char why_dead[WHY_DEAD_BYTES]; /* of the op under way it is the writer's */
 	struct healing heal;
+	bool has_jumped;	/* for a new incarnation, since the start */
 	struct asking *asking;	/* one comparison at a time */
 	unsigned stage_jobs;	/* jobs with changes_stage */
 	struct job *reveal;	/* A full resync is being merged in several commits (reveal.h). */
 	bool reveal_has_failed; /* Its commit is repeated at the first tick after the pause. */
 	bool has_merged_early;	/* and no resync has ended since (early_merge.h) */
-	int64_t reveal_pause_ms;
-	int64_t reveal_due_ms;
+	int64_t reveal_pause_ms, reveal_due_ms;
 	struct revealed_rows revealed[GROUPS];
 	struct answering *suspended_answer;
 	struct list waiters;
@@ -180,8 +181,7 @@ struct engine_peer {
 	struct session_open open; /* waits for a moment without a job */
 	bool has_open;
 	int64_t compared_ms;
-	uint64_t
-		job_slices; /* They count as progress, because both directions can wait for them. */
+	uint64_t job_slices;	  /* They count as progress: both directions can wait for them. */
 	unsigned resync_timeouts; /* Each doubles the wait for the first answer (ask.c). */
 	int64_t opening_ms;	  /* horizon.c has it under way */
 	/* proofs.h: the value in the peer's hello, and this store's head at the handshake. */

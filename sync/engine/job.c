@@ -2,7 +2,10 @@
 /* job.c - one operation of the store at a time, in order. */
 #include "shim/store/client_wait.h"
 #include "sync/engine/internal.h"
+#include "sync/engine/key_scan.h"
+#include "sync/engine/scan_slice.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -24,12 +27,14 @@ void *job_new(struct engine *engine, const struct job_steps *steps, size_t size)
 	job->op.arena = &job->arena;
 	arena_init(&job->arena, KEY_ARENA_BYTES);
 	list_init(&job->node);
+	list_init(&job->scans);
 	return job;
 }
 
 void job_free(struct job *job)
 {
 	job->engine->stage_jobs -= job->steps.changes_stage;
+	key_scans_drop(job);
 	if (job->steps.fini)
 		job->steps.fini(job);
 	arena_fini(&job->arena);
@@ -79,13 +84,33 @@ static void wait_for_slice(struct job *job)
 	}
 }
 
+/* Leaves needs_slice set if the job is not ready for the writer yet. */
+static enum err prepare(struct job *job)
+{
+	struct engine *engine = job->engine;
+	struct scan_slice slice = scan_slice_begin(engine);
+	enum err e = key_scans_read(job, &slice);
+
+	job->needs_slice = false;
+	if (!e && list_is_empty(&job->scans) && !engine->is_job_prepared && job->steps.prepare) {
+		e = job->steps.prepare(job);
+		assert(!job->needs_slice || list_is_empty(&job->scans));
+		engine->is_job_prepared = true;
+		if (!e)
+			e = key_scans_read(job, &slice);
+	}
+	if (e)
+		key_scans_drop(job);
+	engine->is_job_prepared &= !list_is_empty(&job->scans);
+	job->needs_slice |= !list_is_empty(&job->scans);
+	return e;
+}
+
 static enum err submit(struct job *job)
 {
 	struct engine *engine = job->engine;
-	enum err e;
+	enum err e = prepare(job);
 
-	job->needs_slice = false;
-	e = job->steps.prepare ? job->steps.prepare(job) : ERR_OK;
 	if (e)
 		return e;
 	if (job->needs_slice) {
@@ -182,8 +207,26 @@ void jobs_pump(struct engine *engine)
 	next(engine);
 }
 
+static void read_background(struct engine *engine)
+{
+	struct job *job = engine->background;
+	struct scan_slice slice = scan_slice_begin(engine);
+	enum err e = key_scans_read(job, &slice);
+
+	if (!e && !list_is_empty(&job->scans))
+		return;
+	engine->background = NULL;
+	job->is_background = false;
+	if (e)
+		job_fail(job, e);
+	else
+		job_add(job);
+}
+
 void jobs_continue(struct engine *engine)
 {
+	if (engine->background && !engine_is_over(engine))
+		read_background(engine);
 	if (!engine->is_job_scanning)
 		return;
 	engine->is_job_scanning = false;
@@ -202,6 +245,12 @@ void jobs_add_first(struct engine *engine, struct list *jobs)
 
 void job_add(struct job *job)
 {
+	if (job->is_background) {
+		assert(!job->engine->background);
+		job->engine->background = job;
+		read_background(job->engine);
+		return;
+	}
 	list_append(&job->engine->jobs, &job->node);
 	if (!job->engine->reveal || !engine_is_up(job->engine)) /* The caller may be its `done`. */
 		next(job->engine);
@@ -275,7 +324,10 @@ void jobs_drop(struct engine *engine)
 	if (engine->reveal && engine->reveal != engine->running)
 		job_free(engine->reveal);
 	engine->reveal = NULL;
-	engine->is_job_scanning = false;
+	engine->is_job_scanning = engine->is_job_prepared = false;
+	if (engine->background)
+		job_free(engine->background);
+	engine->background = NULL;
 	jobs_free(&engine->jobs);
 	jobs_free(&engine->later);
 }

@@ -39,8 +39,10 @@ struct job {
 	struct arena arena;
 	struct engine *engine;
 	struct engine_peer *peer; /* NULL: none, or gone since */
+	struct list scans;	  /* that are unfinished (key_scan.h) */
+	bool is_background;	  /* It joins the queue only after its scans.  One at a time. */
 	uint64_t notes_before;	  /* the stamper's notes_changed when it went to the writer */
-	bool needs_slice;   /* Set by `prepare` after an unfinished scan.  It then runs again. */
+	bool needs_slice;   /* If `prepare` sets it, `prepare` runs again in the next slice. */
 	bool was_too_large; /* etcd refused its first run (oversize.h) */
 	struct job_steps steps;
 };
@@ -52,7 +54,7 @@ void job_later(struct job *job);       /* as job_add(), at the next tick */
 void jobs_pump(struct engine *engine); /* starts the next job, if one may run */
 void jobs_add_first(struct engine *engine,
 		    struct list *jobs);	   /* from a job's step; empties the list */
-void jobs_continue(struct engine *engine); /* repeats a `prepare` that has set needs_slice */
+void jobs_continue(struct engine *engine); /* reads the next slice of unfinished scans */
 void jobs_tick(struct engine *engine);
 void job_returned(struct engine *engine, struct op *op); /* the host's, done */
 void job_free(struct job *job);

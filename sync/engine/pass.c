@@ -19,12 +19,11 @@ struct page {
 struct range_scan { /* a job that writes nothing, and only keeps the place of its pages */
 	struct job job;
 	struct pass *pass;
-	struct store_keys *keys; /* NULL: the log is read */
 	pass_wants_fn *wants;
+	int64_t after;
 	struct log_op log; /* the rows that are left */
 	struct log_hold *hold;
 	log_visit_fn *visit;
-	bool is_done;
 	struct list pages;
 };
 
@@ -33,6 +32,8 @@ static void pass_unref(struct pass *pass)
 	assert(pass->owners > 0);
 	if (--pass->owners)
 		return;
+	if (pass->steps->fini)
+		pass->steps->fini(pass);
 	scope_free(pass->spent);
 	free(pass);
 }
@@ -162,36 +163,27 @@ static void send_last_pages(struct pass *pass, enum err e)
 
 /* --- ranges ----------------------------------------------------------------------------------- */
 
-static enum err read_key(struct range_scan *scan)
+static enum err take_key(struct key_scan *keys, const struct keys_row *row)
 {
-	struct pass *pass = scan->pass;
-	struct keys_row row;
-	bool found = false;
-	enum err e = space_keys_next(&pass->engine->reader, scan->keys, &row, &found);
+	const struct range_scan *scan = keys->context;
 
-	scan->is_done = !found;
-	if (!e && found && scan->wants(pass, &row) && !pass_add(pass, row.key))
-		return fault(ERR_NOMEM, "the keys of a pass");
-	return e;
+	return row->newest_revision <= scan->after || !scan->wants(scan->pass, row) ||
+			       pass_add(scan->pass, row->key)
+		       ? ERR_OK
+		       : fault(ERR_NOMEM, "the keys of a pass");
 }
 
 static enum err read_log(struct range_scan *scan)
 {
-	const struct log_op op = scan->log;
-	enum err e =
-		space_log(&scan->job.engine->reader, &op, scan->visit, scan->pass, &scan->log.from);
-
-	scan->is_done = scan->log.from >= op.to;
-	return e;
-}
-
-static enum err read_slice(struct range_scan *scan)
-{
 	struct scan_slice slice = scan_slice_begin(scan->job.engine);
 	enum err e = ERR_OK;
 
-	while (!e && !scan->is_done && scan_slice_allows_read(&slice))
-		e = scan->keys ? read_key(scan) : read_log(scan);
+	while (!e && scan->log.from < scan->log.to && scan_slice_allows_read(&slice)) {
+		const struct log_op op = scan->log;
+
+		e = space_log(&scan->job.engine->reader, &op, scan->visit, scan->pass,
+			      &scan->log.from);
+	}
 	return e;
 }
 
@@ -199,9 +191,9 @@ static enum err read_slice(struct range_scan *scan)
 static enum err prepare_scan(struct job *job)
 {
 	struct range_scan *scan = container_of(job, struct range_scan, job);
-	enum err e = read_slice(scan);
+	enum err e = read_log(scan);
 
-	job->needs_slice = !e && !scan->is_done;
+	job->needs_slice = !e && scan->log.from < scan->log.to;
 	if (job->needs_slice)
 		return ERR_OK;
 	send_last_pages(scan->pass, e);
@@ -209,12 +201,17 @@ static enum err prepare_scan(struct job *job)
 	return ERR_BUSY;
 }
 
+static void scan_done(struct job *job, enum err e)
+{
+	if (e != ERR_BUSY)
+		engine_die(job->engine, e);
+}
+
 static void scan_fini(struct job *job)
 {
 	struct range_scan *scan = container_of(job, struct range_scan, job);
 	struct pass *pass = scan->pass;
 
-	store_keys_close(scan->keys);
 	store_hold_close(scan->hold);
 	jobs_free(&scan->pages);
 	if (pass->page)
@@ -226,7 +223,8 @@ static void scan_fini(struct job *job)
 
 static struct range_scan *scan_new(struct pass *pass)
 {
-	static const struct job_steps steps = {.prepare = prepare_scan, .fini = scan_fini};
+	static const struct job_steps steps = {
+		.prepare = prepare_scan, .done = scan_done, .fini = scan_fini};
 	struct range_scan *scan = job_new(pass->engine, &steps, sizeof(*scan));
 
 	assert(!pass->scan);
@@ -239,17 +237,39 @@ static struct range_scan *scan_new(struct pass *pass)
 	return scan;
 }
 
+struct job *pass_scan_job(struct pass *pass)
+{
+	struct range_scan *scan = pass->scan ? pass->scan : scan_new(pass);
+
+	return scan ? &scan->job : NULL;
+}
+
+static enum err add_keys(struct pass *pass, const struct keys_op *op, pass_wants_fn *wants)
+{
+	struct range_scan *scan = scan_new(pass);
+	struct key_scan how = {.visit = take_key, .context = scan};
+	int64_t revision;
+	enum err e =
+		scan ? space_keys_open(&pass->engine->reader, op, &how.keys, &revision) : ERR_NOMEM;
+
+	if (e)
+		return e;
+	scan->wants = wants;
+	scan->after = op->meta_after;
+	return key_scan_add(&scan->job, bytes_of(NULL, 0), how);
+}
+
 enum err pass_add_range(struct pass *pass, struct bytes from, struct bytes end,
 			pass_wants_fn *wants)
 {
-	const struct keys_op op = {.key = from, .end = end};
-	struct range_scan *scan = scan_new(pass);
-	int64_t revision;
+	return add_keys(pass, &(struct keys_op){.key = from, .end = end}, wants);
+}
 
-	if (!scan)
-		return ERR_NOMEM;
-	scan->wants = wants;
-	return space_keys_open(&pass->engine->reader, &op, &scan->keys, &revision);
+enum err pass_add_changed(struct pass *pass, int64_t after, pass_wants_fn *wants)
+{
+	const struct keys_op op = {.key = PASS_ALL, .end = PASS_ALL, .meta_after = after};
+
+	return add_keys(pass, &op, wants);
 }
 
 enum err pass_add_log(struct pass *pass, int64_t from, int64_t to, log_visit_fn *visit)

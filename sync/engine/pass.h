@@ -14,6 +14,7 @@
 #define SYNC_ENGINE_PASS_H
 
 #include "sync/engine/internal.h"
+#include "sync/engine/key_scan.h"
 
 struct pass;
 
@@ -25,6 +26,7 @@ struct pass_steps {			    /* all except `key` may be NULL */
 	 * concludes work that may still be rolled back.  It is skipped if a key failed. */
 	enum err (*end)(struct pass *pass, struct space_apply *apply);
 	void (*done)(struct pass *pass, enum err e); /* called once, unless the pass was empty */
+	void (*fini)(struct pass *pass);
 };
 
 struct pass {
@@ -48,9 +50,14 @@ bool pass_add(struct pass *pass, struct bytes key); /* false if memory runs out 
 typedef bool pass_wants_fn(const struct pass *pass, const struct keys_row *row);
 enum err pass_add_range(struct pass *pass, struct bytes from, struct bytes end,
 			pass_wants_fn *wants);
+/* The same for all keys whose newest row is above the revision.  No other key is read. */
+enum err pass_add_changed(struct pass *pass, int64_t after, pass_wants_fn *wants);
 /* The same for the log's rows in (from, to], without their values.  `visit` receives the pass as
  * its context, and calls pass_add().  The rows are kept from now on. */
 enum err pass_add_log(struct pass *pass, int64_t from, int64_t to, log_visit_fn *visit);
+/* Returns a job for key_scan_add(), or NULL if memory runs out.  Its scans run after pass_end(),
+ * and may call pass_add().  The pages wait for the last scan. */
+struct job *pass_scan_job(struct pass *pass);
 /* e: the result of adding the keys. */
 void pass_end(struct pass *pass, enum err e);
 

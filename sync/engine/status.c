@@ -88,7 +88,7 @@ bool engine_is_silent(const struct engine *engine)
 {
 	if (engine_has_jobs(engine) || engine->asking || engine->show != SHOW_DONE ||
 	    !engine_is_ready(engine) || atomic_load(&engine->stamper->has_due) ||
-	    !list_is_empty(&engine->later))
+	    !list_is_empty(&engine->later) || engine->background)
 		return false;
 	if ((engine->stamper->staged || engine->recovery.revision) &&
 	    !list_is_empty(&engine->peers))

@@ -173,7 +173,7 @@ enum err merge_job_prepare_entries(struct merge_job *job)
 	merge->due = arena_calloc(arena, count + 1, sizeof(*merge->due));
 	if (!merge->written || !merge->due)
 		return fault(ERR_NOMEM, "a message of %zu entries", count);
-	return gate_prepare(&job->gating, merge->engine, job->entries, job->merged, arena);
+	return gate_prepare(&job->gating, &job->job, job->entries, job->merged);
 }
 
 enum err merge_job_prepare(struct merge_job *job)

@@ -243,27 +243,35 @@ struct staged {
 	char why[128]; /* they wait on; empty: they are shown */
 	int64_t changes;
 	int64_t deletes;
-	uint64_t folder;   /* a digest of the folder of the last deletion */
-	int64_t allowance; /* the further deletions in it that the breaker allows */
+	struct folder_count *folder; /* of the last deletion */
 	bool is_mass_deletion;
 	enum err e;
 };
 
+static enum err judge_folder(struct key_scan *scan)
+{
+	const struct folder_count *count = scan->context;
+	struct staged *staged = count->context;
+
+	staged->is_mass_deletion |= !gate_breaker_allows(count);
+	return ERR_OK;
+}
+
 /* The breaker has not seen staged deletions.  The keys are sorted, so a folder's are adjacent. */
 static enum err check_breaker(struct staged *staged, struct bytes key)
 {
-	struct engine *engine = staged->pass.engine;
-	uint64_t folder = effect_of_name(0, breaker_folder_of(key));
-	enum err e = ERR_OK;
+	const struct engine *engine = staged->pass.engine;
 
-	if (!engine->config.ledger.gates || engine->config.ledger.is_hub ||
-	    staged->is_mass_deletion)
+	if (!engine->config.ledger.gates || engine->config.ledger.is_hub)
 		return ERR_OK;
-	if (folder != staged->folder)
-		e = gate_breaker_allowance(engine, key, &staged->allowance);
-	staged->folder = folder;
-	staged->is_mass_deletion = --staged->allowance < 0;
-	return e;
+	if (!staged->folder ||
+	    !bytes_equal(breaker_folder_of(key), breaker_folder_of(staged->folder->key)))
+		staged->folder =
+			gate_count_objects(pass_scan_job(&staged->pass), key, judge_folder, staged);
+	if (!staged->folder)
+		return fault(ERR_NOMEM, "the count of a folder");
+	staged->folder->deletions++;
+	return ERR_OK;
 }
 
 /* The removal of a terminating object completes a deletion that has been counted before. */
@@ -336,8 +344,10 @@ static void settled(struct pass *pass, enum err e)
 }
 
 /* Where nobody speaks of it any more nothing is. */
-static void say_too_much(struct staged *staged, const struct gates *gates)
+static void say_too_much(struct pass *pass)
 {
+	struct staged *staged = container_of(pass, struct staged, pass);
+	const struct gates *gates = pass->engine->config.ledger.gates;
 	const struct gates_hold_if *hold_if = gates ? &gates->hold_if : NULL;
 
 	if (hold_if && hold_if->changes != GATES_OFF && staged->changes > hold_if->changes)
@@ -358,7 +368,8 @@ static void say_too_much(struct staged *staged, const struct gates *gates)
 /* Also where the gates have changed since. */
 static void settle(struct engine *engine)
 {
-	static const struct pass_steps steps = {.key = settle_key, .done = settled};
+	static const struct pass_steps steps = {
+		.prepare = say_too_much, .key = settle_key, .done = settled};
 	struct staged *staged = pass_new(engine, &steps, sizeof(*staged));
 	enum err e;
 
@@ -368,7 +379,6 @@ static void settle(struct engine *engine)
 	e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), count_staged, staged);
 	if (!e)
 		e = staged->e;
-	say_too_much(staged, engine->config.ledger.gates);
 	if (!e)
 		e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), take_staged,
 				   staged);

@@ -168,9 +168,10 @@ static enum err find_bootstrap(struct preparing *preparing, const struct entry *
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
-enum err gate_prepare(struct gating *gating, struct engine *engine, struct entry *entries,
-		      size_t count, struct arena *arena)
+enum err gate_prepare(struct gating *gating, struct job *job, struct entry *entries, size_t count)
 {
+	struct engine *engine = job->engine;
+	struct arena *arena = &job->arena;
 	const struct gates *gates = engine->config.ledger.gates;
 	struct preparing preparing = {.gating = gating, .engine = engine, .arena = arena};
 	enum err e;
@@ -187,10 +188,10 @@ enum err gate_prepare(struct gating *gating, struct engine *engine, struct entry
 	gating->wall_ms = ledger_wall_ms(&engine->config.ledger);
 	e = gate_mark_for_breaker(engine);
 	if (!e && gating->run->reruns)
-		e = gate_count_for_breaker(engine, entries, count);
+		e = gate_count_for_breaker(job, entries, count);
 	if (!e)
 		e = find_bootstrap(&preparing, entries, count);
 	if (!e)
-		e = survey_for_entries(&gating->survey, engine, entries, count, arena);
+		e = survey_for_entries(&gating->survey, job, entries, count);
 	return e ? e : find_guarded(&preparing, entries, count);
 }

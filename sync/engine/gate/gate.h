@@ -38,6 +38,7 @@
 
 #include "sync/engine/apply/merge.h"
 #include "sync/engine/gate/survey.h"
+#include "sync/engine/key_scan.h"
 #include "sync/ledger/held_record.h"
 #include "sync/merge/effect.h"
 
@@ -79,19 +80,34 @@ struct gating {
 };
 
 /* Entries whose deletion takes others along are moved before the rest.  After the merge the caller
- * ends the backlog, and settles the breaker. */
-enum err gate_prepare(struct gating *gating, struct engine *engine, struct entry *entries,
-		      size_t count, struct arena *arena);
+ * ends the backlog, and settles the breaker.  This may add scans to the job (key_scan.h). */
+enum err gate_prepare(struct gating *gating, struct job *job, struct entry *entries, size_t count);
 
 /* gate_breaker.c: counts the folders that the previous run of the merge asked for. */
-enum err gate_count_for_breaker(struct engine *engine, const struct entry *entries, size_t count);
+enum err gate_count_for_breaker(struct job *job, const struct entry *entries, size_t count);
 /* Keeps the vectors by which the breaker recognizes recent objects up to date. */
 enum err gate_mark_for_breaker(struct engine *engine);
-/* Whether a folder has gained enough objects in this period to allow its held deletions. */
-enum err gate_breaker_is_offset(struct engine *engine, struct bytes name, int64_t deletions,
-				bool *ret_is);
-/* Returns how many objects of the key's folder the breaker lets a hub delete at once. */
-enum err gate_breaker_allowance(struct engine *engine, struct bytes key, int64_t *ret_deletes);
+
+struct folder_count { /* in the arena of its job */
+	struct engine *engine;
+	struct bytes key;  /* any key of the folder */
+	int64_t objects;   /* that are not terminating */
+	int64_t recent;	   /* of those (breaker.h) */
+	int64_t deletions; /* in question; the caller sets this */
+	void *context;
+};
+
+/* Adds a scan that counts the key's folder.  `end` finds the result in the context of the scan.
+ * Returns NULL if the job is NULL, or memory runs out. */
+struct folder_count *gate_count_objects(struct job *job, struct bytes key, key_scan_end_fn *end,
+					void *context);
+/* Whether new objects can still offset the held deletions in the folder. */
+bool gate_breaker_can_offset(const struct engine *engine, struct bytes name);
+/* Whether the folder has gained enough objects in this period to allow its held deletions. */
+bool gate_breaker_is_offset(const struct folder_count *count);
+/* Whether the breaker lets a hub make all the deletions at once. */
+bool gate_breaker_allows(const struct folder_count *count);
+
 /* Returns NULL unless deleting the key would delete other objects.  Also on the writer. */
 const struct guarded_key *gate_find_guarded(const struct gating *gating, struct bytes key);
 /* Returns the key of the namespace or of the definition, which may be empty.  Any thread. */

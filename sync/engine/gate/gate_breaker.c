@@ -21,6 +21,7 @@
 #include "sync/rules/api_carrier.h"
 #include "sync/rules/gates.h"
 
+#include <assert.h>
 #include <sys/param.h>
 
 /* A merge with more than BREAKER_FOLDERS_MAX folders would ask for counts forever. */
@@ -32,12 +33,9 @@
 	"this site was restored, and too many objects of this kind were deleted after its " \
 	"snapshot, at this site or at the hub"
 
-struct intact_count {
-	struct arena scratch;
-	const struct breaker *breaker;
-	int64_t objects;
-	int64_t recent;
-	enum err e;
+struct merge_entries {
+	const struct entry *list;
+	size_t count;
 };
 
 /* Deleting these objects loses nothing, but keeping one without its server blocks the API. */
@@ -86,20 +84,32 @@ static bool is_newer(struct bytes meta, const struct vector *vector, struct aren
 	       !vector_has(vector, &birth);
 }
 
-static bool count_intact(void *context, const struct keys_row *row)
+static enum err count_intact(struct key_scan *scan, const struct keys_row *row)
 {
-	struct intact_count *count = context;
+	struct folder_count *count = scan->context;
 	struct lifecycle lifecycle;
+	enum err e = row->live ? lifecycle_read(row->value, &scan->scratch, &lifecycle) : ERR_OK;
 
-	if (!row->live)
-		return true;
-	arena_reset(&count->scratch);
-	count->e = lifecycle_read(row->value, &count->scratch, &lifecycle);
-	if (count->e || lifecycle.is_terminating)
-		return !count->e;
+	if (e || !row->live || lifecycle.is_terminating)
+		return e;
 	count->objects++;
-	count->recent += is_newer(row->meta, &count->breaker->marks[0], &count->scratch);
-	return true;
+	count->recent += is_newer(row->meta, &count->engine->breaker.marks[0], &scan->scratch);
+	return ERR_OK;
+}
+
+struct folder_count *gate_count_objects(struct job *job, struct bytes key, key_scan_end_fn *end,
+					void *context)
+{
+	struct folder_count *count = job ? arena_new(&job->arena, struct folder_count) : NULL;
+	const struct key_scan scan = {.visit = count_intact, .end = end, .context = count};
+
+	if (!count)
+		return NULL;
+	*count = (struct folder_count){.engine = job->engine, .context = context};
+	return arena_copy(&job->arena, key, &count->key) &&
+			       !key_scan_add(job, breaker_folder_of(key), scan)
+		       ? count
+		       : NULL;
 }
 
 static bool holds_data(const struct engine *engine, struct bytes key)
@@ -111,24 +121,22 @@ static bool holds_data(const struct engine *engine, struct bytes key)
 	       slice_is(resource, "persistentvolumes");
 }
 
-static enum err count_folder(struct engine *engine, struct bytes key, struct breaker_folder *folder)
+/* Returns false if a new rule file has removed the gates during the scan. */
+static bool take_count(const struct folder_count *count, struct breaker_folder *folder)
 {
-	const struct gates *gates = engine->config.ledger.gates;
-	const struct breaker_bounds bounds = {gates->breaker_deletes, gates->breaker_permille};
-	struct intact_count count = {.breaker = &engine->breaker};
-	enum err e;
+	const struct gates *gates = count->engine->config.ledger.gates;
+	bool has_data = holds_data(count->engine, count->key);
+	int64_t objects = count->objects;
 
-	arena_init(&count.scratch, KEY_ARENA_BYTES);
-	e = survey_scan(engine, breaker_folder_of(key), true, count_intact, &count);
-	arena_fini(&count.scratch);
-	if (e || count.e)
-		return e ? e : count.e;
-	if (folder->keys_max < 0 && !holds_data(engine, key))
-		folder->recent = count.recent;
-	if (folder->keys_max >= 0 && holds_data(engine, key))
-		count.objects = MIN(count.objects, folder->keys_max - folder->deletes);
-	breaker_set_keys(folder, count.objects, &bounds);
-	return ERR_OK;
+	if (!gates)
+		return false;
+	if (folder->keys_max < 0 && !has_data)
+		folder->recent = count->recent;
+	if (folder->keys_max >= 0 && has_data)
+		objects = MIN(objects, folder->keys_max - folder->deletes);
+	breaker_set_keys(folder, objects,
+			 &(struct breaker_bounds){gates->breaker_deletes, gates->breaker_permille});
+	return true;
 }
 
 static enum err count_if_created(struct engine *engine, const struct entry *entry,
@@ -152,22 +160,41 @@ static enum err count_if_created(struct engine *engine, const struct entry *entr
 	return e;
 }
 
-enum err gate_count_for_breaker(struct engine *engine, const struct entry *entries, size_t count)
+static enum err end_merge_count(struct key_scan *scan)
 {
+	const struct folder_count *count = scan->context;
+	const struct merge_entries *entries = count->context;
+	struct breaker_folder *folder = breaker_find(&count->engine->breaker, scan->prefix);
 	enum err e = ERR_OK;
 
-	for (size_t i = 0; !e && i < count; i++) {
-		struct breaker_folder *folder =
-			breaker_find(&engine->breaker, breaker_folder_of(entries[i].key));
-
-		if (!folder || !folder->wants_count)
-			continue;
-		if (!folder->is_counted)
-			e = count_folder(engine, entries[i].key, folder);
-		if (!e && entries[i].live && !holds_data(engine, entries[i].key))
-			e = count_if_created(engine, &entries[i], folder);
-	}
+	assert(folder); /* Only a job changes the list of folders. */
+	if (!take_count(count, folder) || holds_data(count->engine, count->key))
+		return ERR_OK;
+	for (const struct entry *entry = entries->list;
+	     !e && entry < entries->list + entries->count; entry++)
+		if (entry->live && bytes_equal(breaker_folder_of(entry->key), scan->prefix))
+			e = count_if_created(count->engine, entry, folder);
 	return e;
+}
+
+enum err gate_count_for_breaker(struct job *job, const struct entry *entries, size_t count)
+{
+	struct merge_entries *all = arena_new(&job->arena, struct merge_entries);
+
+	if (!all)
+		return fault(ERR_NOMEM, "the count of a folder");
+	*all = (struct merge_entries){entries, count};
+	for (size_t i = 0; i < count; i++) {
+		struct breaker_folder *folder =
+			breaker_find(&job->engine->breaker, breaker_folder_of(entries[i].key));
+
+		if (!folder || !folder->wants_count || folder->is_counted)
+			continue;
+		folder->is_counted = true;
+		if (!gate_count_objects(job, entries[i].key, end_merge_count, all))
+			return fault(ERR_NOMEM, "the count of a folder");
+	}
+	return ERR_OK;
 }
 
 enum err gate_mark_for_breaker(struct engine *engine)
@@ -190,38 +217,40 @@ enum err gate_mark_for_breaker(struct engine *engine)
 	return e || !is_fresh ? e : vector_merge(&breaker->marks[0], &breaker->marks[1]);
 }
 
-enum err gate_breaker_is_offset(struct engine *engine, struct bytes name, int64_t deletions,
-				bool *ret_is)
+bool gate_breaker_can_offset(const struct engine *engine, struct bytes name)
 {
 	const struct breaker_folder *folder = breaker_find(&engine->breaker, name);
-	const struct gates *gates = engine->config.ledger.gates;
-	struct breaker_folder now = {.keys_max = -1};
-	enum err e;
 
-	*ret_is = false;
-	if (!folder || folder->keys_max < 0 || holds_data(engine, name) ||
-	    engine_now(engine) - folder->begin_ms > BREAKER_PERIOD_MS)
-		return ERR_OK;
-	e = count_folder(engine, name, &now);
-	*ret_is = !e && folder->keys_max - (now.keys - deletions) <=
-				MAX(gates->breaker_deletes,
-				    folder->keys_max * gates->breaker_permille / 1000);
-	return e;
+	return folder && folder->keys_max >= 0 && !holds_data(engine, name) &&
+	       engine_now(engine) - folder->begin_ms <= BREAKER_PERIOD_MS;
 }
 
-enum err gate_breaker_allowance(struct engine *engine, struct bytes key, int64_t *ret_deletes)
+bool gate_breaker_is_offset(const struct folder_count *count)
 {
-	struct rules_key parts = scope_key(engine->stamper->scope, key);
+	const struct breaker_folder *folder =
+		breaker_find(&count->engine->breaker, breaker_folder_of(count->key));
+	const struct gates *gates = count->engine->config.ledger.gates;
+
+	return folder && gates &&
+	       folder->keys_max - (count->objects - count->deletions) <=
+		       MAX(gates->breaker_deletes,
+			   folder->keys_max * gates->breaker_permille / 1000);
+}
+
+bool gate_breaker_allows(const struct folder_count *count)
+{
+	const struct engine *engine = count->engine;
+	struct rules_key parts = scope_key(engine->stamper->scope, count->key);
 	bool is_cluster = has_cluster_limit(engine, &parts),
 	     is_node = slice_is(parts.resource, "minions");
 	struct breaker_folder folder = {.keys_max = -1};
-	enum err e = count_folder(engine, key, &folder);
 
+	if (!take_count(count, &folder))
+		return true;
 	for (; folder.tried < folder.keys && folder.tried < folder.left; folder.tried++)
 		if (is_cluster && find_cluster_limit(engine->config.ledger.gates, &folder, is_node))
 			break;
-	*ret_deletes = folder.tried;
-	return e;
+	return count->deletions <= folder.tried;
 }
 
 /* --- on the writer ---------------------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #include "sync/codec/value.h"
 #include "sync/engine/gate/ignore.h"
 #include "sync/engine/internal.h"
+#include "sync/engine/key_scan.h"
 #include "sync/rules/site_secrets.h"
 
 #include <assert.h>
@@ -22,6 +23,7 @@
 struct key_usage {
 	struct key_usage *next;
 	struct bytes prefix;
+	struct bytes wanted; /* If empty, all objects are read. */
 	struct bytes names[KEY_NAMES_MAX];
 	size_t count;
 	bool has_objects;
@@ -48,22 +50,11 @@ struct bytes survey_resource_prefix(const struct scope *scope, struct bytes key)
 enum err survey_scan(struct engine *engine, struct bytes prefix, bool with_values,
 		     survey_visit_fn *fn, void *context)
 {
-	uint8_t end[SPACE_NAME_BYTES];
-	const struct keys_op op = {.key = prefix,
-				   .end = bytes_of(end, prefix.size),
-				   .values = with_values,
-				   .meta_after = with_values ? 0 : INT64_MAX};
 	struct store_keys *keys = NULL;
 	struct keys_row row;
-	bool found = true;
-	int64_t revision;
-	enum err e;
+	enum err e = key_scan_open(engine, prefix, with_values, &keys);
+	bool found = keys;
 
-	if (!prefix.size || prefix.size > sizeof(end))
-		return ERR_OK;
-	memcpy(end, prefix.data, prefix.size);
-	end[prefix.size - 1]++;
-	e = space_keys_open(&engine->reader, &op, &keys, &revision);
 	while (!e && found) {
 		e = space_keys_next(&engine->reader, keys, &row, &found);
 		found = !e && found && fn(context, &row);
@@ -109,47 +100,42 @@ static struct key_usage *find_usage(const struct survey *survey, struct bytes pr
 	return usage;
 }
 
-struct key_scan {
-	struct key_usage *usage;
-	struct bytes wanted;
-	struct arena *arena;
-	bool lacks_memory;
-};
-
-static bool note_key_name(void *context, const struct keys_row *row)
+static enum err note_key_name(struct key_scan *scan, const struct keys_row *row)
 {
-	struct key_scan *scan = context;
-	struct key_usage *usage = scan->usage;
+	struct key_usage *usage = scan->context;
 	struct bytes name = row->live ? key_name_of(row->value) : bytes_of(NULL, 0);
 
 	usage->has_objects |= row->live;
 	if (!name.size || is_used(usage, name))
-		return true;
+		return ERR_OK;
 	assert(usage->count < KEY_NAMES_MAX);
-	scan->lacks_memory = !arena_copy(scan->arena, name, &usage->names[usage->count++]);
-	usage->is_complete = !bytes_equal(name, scan->wanted);
-	return usage->is_complete && !scan->lacks_memory;
+	scan->is_done = bytes_equal(name, usage->wanted);
+	usage->is_complete = !scan->is_done;
+	return arena_copy(&scan->job->arena, name, &usage->names[usage->count++])
+		       ? ERR_OK
+		       : fault(ERR_NOMEM, "the name of an encryption key");
 }
 
-/* Stops at the wanted name, which is nearly always that of the first object. */
-static enum err survey_keys(struct survey *survey, struct engine *engine, struct bytes prefix,
-			    struct bytes wanted, struct arena *arena)
+/* The scan stops at the wanted name, which is nearly always that of the first object. */
+static enum err survey_keys(struct survey *survey, struct job *job, struct bytes prefix,
+			    struct bytes wanted)
 {
-	struct key_scan scan = {find_usage(survey, prefix), wanted, arena, false};
-	enum err e;
+	struct key_usage *usage = find_usage(survey, prefix);
 
-	if (scan.usage && (scan.usage->is_complete || is_used(scan.usage, wanted)))
+	if (usage) {
+		if (!bytes_equal(usage->wanted, wanted))
+			usage->wanted.size = 0;
 		return ERR_OK;
-	if (!scan.usage) {
-		scan.usage = arena_calloc(arena, 1, sizeof(*scan.usage));
-		if (!scan.usage || !arena_copy(arena, prefix, &scan.usage->prefix))
-			return fault(ERR_NOMEM, "the encryption keys of a resource");
-		scan.usage->next = survey->key_usages;
-		survey->key_usages = scan.usage;
 	}
-	scan.usage->is_complete = true;
-	e = survey_scan(engine, prefix, true, note_key_name, &scan);
-	return scan.lacks_memory ? fault(ERR_NOMEM, "the name of an encryption key") : e;
+	usage = arena_calloc(&job->arena, 1, sizeof(*usage));
+	if (!usage || !arena_copy(&job->arena, prefix, &usage->prefix))
+		return fault(ERR_NOMEM, "the encryption keys of a resource");
+	usage->wanted = wanted;
+	usage->is_complete = true;
+	usage->next = survey->key_usages;
+	survey->key_usages = usage;
+	return key_scan_add(job, prefix,
+			    (struct key_scan){.visit = note_key_name, .context = usage});
 }
 
 static enum err check_key(const struct survey *survey, const struct reading *reading,
@@ -207,18 +193,20 @@ static void note_allocation(void *context, const char *text)
 	scan->survey->allocations[scan->survey->allocation_count++] = scan->current;
 }
 
-static bool note_service(void *context, const struct keys_row *row)
+static enum err note_service(struct key_scan *keys, const struct keys_row *row)
 {
-	struct service_scan *scan = context;
+	struct service_scan scan = {.survey = keys->context,
+				    .arena = &keys->job->arena,
+				    .current.revision = row->visible_revision};
 
 	if (!row->live)
-		return true;
-	scan->current.revision = row->visible_revision;
-	if (arena_copy(scan->arena, row->key, &scan->current.key))
-		service_visit_allocations(row->value, note_allocation, scan);
-	else
-		scan->lacks_memory = true;
-	return !scan->lacks_memory;
+		return ERR_OK;
+	scan.lacks_memory = !arena_copy(scan.arena, row->key, &scan.current.key);
+	if (!scan.lacks_memory)
+		service_visit_allocations(row->value, note_allocation, &scan);
+	return scan.lacks_memory
+		       ? fault(ERR_NOMEM, "the node ports and cluster IPs of all Services")
+		       : ERR_OK;
 }
 
 static int compare_allocations(const void *a, const void *b)
@@ -229,26 +217,29 @@ static int compare_allocations(const void *a, const void *b)
 	return order ? order : bytes_compare(one->key, other->key);
 }
 
-enum err survey_services(struct survey *survey, struct engine *engine, struct arena *arena)
+static enum err sort_allocations(struct key_scan *scan)
 {
-	const struct bytes parts[] = {rules_registry(engine->config.ledger.rules),
+	struct survey *survey = scan->context;
+
+	if (survey->allocation_count)
+		qsort(survey->allocations, survey->allocation_count, sizeof(*survey->allocations),
+		      compare_allocations);
+	return ERR_OK;
+}
+
+enum err survey_services(struct survey *survey, struct job *job)
+{
+	const struct bytes parts[] = {rules_registry(job->engine->config.ledger.rules),
 				      BYTES_LITERAL(SURVEY_SERVICES)};
-	struct service_scan scan = {.survey = survey, .arena = arena};
+	const struct key_scan scan = {
+		.visit = note_service, .end = sort_allocations, .context = survey};
 	struct bytes prefix;
-	enum err e;
 
 	if (survey->has_services)
 		return ERR_OK;
 	survey->has_services = true;
-	if (!slice_join(arena, parts, 2, &prefix))
-		return fault(ERR_NOMEM, "a key prefix");
-	e = survey_scan(engine, prefix, true, note_service, &scan);
-	if (scan.lacks_memory)
-		return fault(ERR_NOMEM, "the node ports and cluster IPs of all Services");
-	if (survey->allocation_count)
-		qsort(survey->allocations, survey->allocation_count, sizeof(*survey->allocations),
-		      compare_allocations);
-	return e;
+	return slice_join(&job->arena, parts, 2, &prefix) ? key_scan_add(job, prefix, scan)
+							  : fault(ERR_NOMEM, "a key prefix");
 }
 
 struct service_check {
@@ -305,14 +296,13 @@ static void check_allocation(void *context, const char *text)
 
 /* --- both ------------------------------------------------------------------------------------- */
 
-enum err survey_for_key(struct survey *survey, struct engine *engine, struct bytes key,
-			struct arena *arena)
+enum err survey_for_key(struct survey *survey, struct job *job, struct bytes key)
 {
-	const struct scope *scope = engine->stamper->scope;
-	struct bytes prefix = survey_resource_prefix(scope, key);
-	enum err e = survey_keys(survey, engine, prefix, bytes_of(NULL, 0), arena);
+	const struct scope *scope = job->engine->stamper->scope;
+	enum err e =
+		survey_keys(survey, job, survey_resource_prefix(scope, key), bytes_of(NULL, 0));
 
-	return e || !is_service(scope, key) ? e : survey_services(survey, engine, arena);
+	return e || !is_service(scope, key) ? e : survey_services(survey, job);
 }
 
 /* A delta hides the name of its key.  Only one against an encrypted value can give such a value,
@@ -330,29 +320,29 @@ static enum err is_encrypted_delta(struct engine *engine, const struct entry *en
 	return e;
 }
 
-static enum err survey_for_entry(struct survey *survey, struct engine *engine,
-				 const struct entry *entry, struct arena *arena)
+static enum err survey_for_entry(struct survey *survey, struct job *job, const struct entry *entry)
 {
+	struct engine *engine = job->engine;
 	const struct scope *scope = engine->stamper->scope;
 	struct bytes name = entry->is_delta ? bytes_of(NULL, 0) : key_name_of(entry->value);
 	bool is_encrypted = name.size;
 	enum err e = entry->is_delta ? is_encrypted_delta(engine, entry, &is_encrypted) : ERR_OK;
 
 	if (!e && is_encrypted)
-		e = survey_keys(survey, engine, survey_resource_prefix(scope, entry->key), name,
-				arena);
-	return e || !is_service(scope, entry->key) ? e : survey_services(survey, engine, arena);
+		e = survey_keys(survey, job, survey_resource_prefix(scope, entry->key), name);
+	return e || !is_service(scope, entry->key) ? e : survey_services(survey, job);
 }
 
-enum err survey_for_entries(struct survey *survey, struct engine *engine,
-			    const struct entry *entries, size_t count, struct arena *arena)
+enum err survey_for_entries(struct survey *survey, struct job *job, const struct entry *entries,
+			    size_t count)
 {
+	const struct engine *engine = job->engine;
 	enum err e = ERR_OK;
 
 	survey->is_resync = engine->asking || engine->reveal;
 	for (size_t i = 0; !e && survey_applies(engine) && i < count; i++)
 		if (entries[i].live)
-			e = survey_for_entry(survey, engine, &entries[i], arena);
+			e = survey_for_entry(survey, job, &entries[i]);
 	return e;
 }
 

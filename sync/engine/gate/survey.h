@@ -21,6 +21,7 @@
 
 struct engine;
 struct entry;
+struct job;
 struct key_usage;
 
 struct service_allocation {
@@ -41,18 +42,19 @@ struct survey {
 /* --- on the engine's thread ------------------------------------------------------------------- */
 
 bool survey_applies(const struct engine *engine);
-/* Surveys what is needed to check the entries of a message from the hub. */
-enum err survey_for_entries(struct survey *survey, struct engine *engine,
-			    const struct entry *entries, size_t count, struct arena *arena);
+/* These three add scans to the job (key_scan.h).  The survey is complete when those have ended.
+ * The first one surveys what is needed to check the entries of a message from the hub. */
+enum err survey_for_entries(struct survey *survey, struct job *job, const struct entry *entries,
+			    size_t count);
 /* Surveys what is needed to check any value of the key. */
-enum err survey_for_key(struct survey *survey, struct engine *engine, struct bytes key,
-			struct arena *arena);
-enum err survey_services(struct survey *survey, struct engine *engine, struct arena *arena);
+enum err survey_for_key(struct survey *survey, struct job *job, struct bytes key);
+enum err survey_services(struct survey *survey, struct job *job);
 
 /* The prefix of all keys of the key's resource, with its slash; empty if the key is no object. */
 struct bytes survey_resource_prefix(const struct scope *scope, struct bytes key);
 /* Calls `fn` for each key with a prefix that ends with a slash, until it returns false.  Without
- * values, the rows have no meta either, and the scan reads only the index in memory. */
+ * values, the rows have no meta either, and the scan reads only the index in memory.  With values,
+ * it occupies the thread until it ends: use key_scan.h unless `fn` stops after a few keys. */
 typedef bool survey_visit_fn(void *context, const struct keys_row *row);
 enum err survey_scan(struct engine *engine, struct bytes prefix, bool with_values,
 		     survey_visit_fn *fn, void *context);

@@ -138,12 +138,13 @@ static void refuse_copy(struct engine_peer *peer)
 	engine_refuse_clone(peer, peer->nonce);
 }
 
-/* What a job has on the writer is not in the vector yet, and may be what the peer has forgotten. */
+/* What a prepared job will write is not in the vector yet, and the peer may have forgotten it. */
 void hello_pump(struct engine_peer *peer)
 {
 	if (peer->owes_introduction)
 		hello_introduce(peer);
-	if (peer->engine->running || peer->engine->reveal || !engine_is_ready(peer->engine))
+	if (peer->engine->running || peer->engine->is_job_prepared || peer->engine->reveal ||
+	    !engine_is_ready(peer->engine))
 		return;
 	if (peer->is_copy)
 		refuse_copy(peer);

@@ -4,7 +4,6 @@
 #include "shim/base/grow.h"
 #include "shim/base/slice.h"
 #include "shim/store/client_wait.h"
-#include "sync/engine/gate/survey.h"
 #include "sync/engine/pass.h"
 #include "sync/engine/recovery/encrypted_guard.h"
 #include "sync/engine/recovery/recovery.h"
@@ -19,24 +18,20 @@ struct uid_set { /* The elements are results of effect_of_creation(). */
 	size_t count, capacity;
 };
 
-struct owner_pass {
-	struct pass pass;
-	struct uid_set lost;
-	int64_t last_encrypted; /* the revision of the newest object for the guard; 0: none */
-	uint64_t digests[];
+/* Each step reads all objects. */
+enum owner_step {
+	FIND_LIVE,
+	FIND_LOST,
+	ADD_DATA, /* These objects come first, because the size of the loss note is limited. */
+	NOTE_ENCRYPTED,
+	ADD_OTHERS,
 };
 
-struct owner_scan;
-typedef enum err owner_scan_fn(struct owner_scan *scan, struct bytes key,
-			       const struct lifecycle *object);
-
-struct owner_scan {
-	struct engine *engine;
+struct owner_pass {
+	struct pass pass;
+	enum owner_step step;
 	struct uid_set known, lost;
-	struct pass *pass;
-	bool wants_data;
-	owner_scan_fn *fn;
-	struct arena arena;
+	int64_t last_encrypted; /* the revision of the newest object for the guard; 0: none */
 	enum err e;
 };
 
@@ -149,74 +144,30 @@ static enum err put_protected(struct pass *pass, struct space_apply *apply)
 
 /* --- on the engine's thread ------------------------------------------------------------------- */
 
-static bool visit_object(void *context, const struct keys_row *row)
-{
-	struct owner_scan *scan = context;
-	struct lifecycle object;
-
-	if (!row->live || row->lease) /* An object with a lease expires anyway. */
-		return true;
-	arena_reset(&scan->arena);
-	scan->e = lifecycle_read(row->value, &scan->arena, &object);
-	if (!scan->e && object.uid.size)
-		scan->e = scan->fn(scan, row->key, &object);
-	return !scan->e;
-}
-
-static enum err scan_objects(struct owner_scan *scan, owner_scan_fn *fn)
-{
-	struct bytes registry = rules_registry(scan->engine->config.ledger.rules);
-	enum err e;
-
-	scan->fn = fn;
-	e = survey_scan(scan->engine, registry, true, visit_object, scan);
-	return e ? e : scan->e;
-}
-
 static bool note_intact(void *context, struct bytes name, struct bytes value)
 {
-	struct owner_scan *scan = context;
+	struct owner_pass *owners = context;
 	struct intact_key intact = {0};
 
 	(void)name;
-	scan->e = intact_key_decode(value, &intact);
-	if (!scan->e && intact.object)
-		scan->e = add_uid(&scan->known, intact.object);
+	owners->e = intact_key_decode(value, &intact);
+	if (!owners->e && intact.object)
+		owners->e = add_uid(&owners->known, intact.object);
 	vector_fini(&intact.seen);
-	return !scan->e;
+	return !owners->e;
 }
 
-static enum err note_live(struct owner_scan *scan, struct bytes key, const struct lifecycle *object)
-{
-	(void)key;
-	return add_uid(&scan->known, effect_of_creation(object->uid));
-}
-
-static enum err note_lost(struct owner_scan *scan, struct bytes key, const struct lifecycle *object)
+static enum err note_lost(struct owner_pass *owners, const struct lifecycle *object)
 {
 	enum err e = ERR_OK;
 
-	(void)key;
 	for (size_t i = 0; !e && i <= object->owner_count; i++) {
 		struct bytes uid =
 			i < object->owner_count ? object->owners[i].uid : owning_claim(object);
 
-		if (uid.size && !has_uid(&scan->known, uid))
-			e = add_uid(&scan->lost, effect_of_creation(uid));
+		if (uid.size && !has_uid(&owners->known, uid))
+			e = add_uid(&owners->lost, effect_of_creation(uid));
 	}
-	return e;
-}
-
-static enum err find_lost(struct owner_scan *scan)
-{
-	enum err e = records_scan(&scan->engine->reader, RECORD_INTACT, note_intact, scan);
-
-	if (!e)
-		e = scan->e ? scan->e : scan_objects(scan, note_live);
-	sort_uids(&scan->known);
-	if (!e)
-		e = scan_objects(scan, note_lost);
-	sort_uids(&scan->lost);
 	return e;
 }
 
@@ -228,57 +179,87 @@ static bool holds_data(struct bytes resource)
 }
 
 /* The report precedes the write, so that a crash cannot hide a change. */
-static enum err add_dependent(struct owner_scan *scan, struct bytes key,
+static enum err add_dependent(struct owner_pass *owners, struct bytes key,
 			      const struct lifecycle *object)
 {
+	struct engine *engine = owners->pass.engine;
 	const char *change = NULL;
 
 	for (size_t i = 0; i < object->owner_count; i++)
-		if (has_uid(&scan->lost, object->owners[i].uid))
+		if (has_uid(&owners->lost, object->owners[i].uid))
 			change = "removed the owner reference";
-	if (has_uid(&scan->lost, owning_claim(object)))
+	if (has_uid(&owners->lost, owning_claim(object)))
 		change = "set the reclaim policy to Retain";
-	if (!change ||
-	    holds_data(scope_key(scan->engine->stamper->scope, key).resource) != scan->wants_data)
+	if (!change || holds_data(scope_key(engine->stamper->scope, key).resource) !=
+			       (owners->step == ADD_DATA))
 		return ERR_OK;
-	engine_notice(scan->engine, NOTICE_OWNER_LOST, NULL, key, change);
-	return pass_add(scan->pass, key) ? ERR_OK : fault(ERR_NOMEM, "the keys of a pass");
+	engine_notice(engine, NOTICE_OWNER_LOST, NULL, key, change);
+	return pass_add(&owners->pass, key) ? ERR_OK : fault(ERR_NOMEM, "the keys of a pass");
 }
 
 /* An object that the hub has received cannot refer to an owner that the hub has not received. */
-static bool note_encrypted(void *context, const struct keys_row *row)
+static void note_encrypted(struct owner_pass *owners, const struct keys_row *row)
 {
-	struct owner_pass *owners = context;
 	struct engine *engine = owners->pass.engine;
 
-	if (!row->live || row->lease || row->visible_revision <= engine->recovery.received ||
+	if (row->visible_revision <= engine->recovery.received ||
 	    (row->merged && !recovery_is_due(engine, GROUP_CORE) &&
 	     row->visible_revision > engine->recovery.revision) ||
 	    !encrypted_guard_applies(row->key, row->value))
-		return true;
+		return;
 	owners->last_encrypted = MAX(owners->last_encrypted, row->visible_revision);
 	engine_notice(engine, NOTICE_OWNER_LOST, NULL, row->key,
 		      "is encrypted, so its owner is unknown; change it before you delete it");
-	return true;
 }
 
-/* The size of the loss note is limited, so the objects that hold data come first. */
-static enum err add_dependents(struct owner_scan *scan, struct owner_pass *owners)
+static enum err visit_object(struct key_scan *scan, const struct keys_row *row)
 {
+	struct owner_pass *owners = scan->context;
+	struct lifecycle object;
 	enum err e;
 
-	if (scan->lost.count)
-		memcpy(owners->digests, scan->lost.list,
-		       scan->lost.count * sizeof(*owners->digests));
-	owners->lost = (struct uid_set){.list = owners->digests, .count = scan->lost.count};
-	scan->pass = &owners->pass;
-	scan->wants_data = true;
-	e = scan_objects(scan, add_dependent);
-	if (!e)
-		e = survey_scan(scan->engine, rules_registry(scan->engine->config.ledger.rules),
-				true, note_encrypted, owners);
-	scan->wants_data = false;
-	return e ? e : scan_objects(scan, add_dependent);
+	if (!row->live || row->lease) /* An object with a lease expires anyway. */
+		return ERR_OK;
+	if (owners->step == NOTE_ENCRYPTED) {
+		note_encrypted(owners, row);
+		return ERR_OK;
+	}
+	e = lifecycle_read(row->value, &scan->scratch, &object);
+	if (e || !object.uid.size)
+		return e;
+	if (owners->step == FIND_LIVE)
+		return add_uid(&owners->known, effect_of_creation(object.uid));
+	return owners->step == FIND_LOST ? note_lost(owners, &object)
+					 : add_dependent(owners, row->key, &object);
+}
+
+static enum err end_step(struct key_scan *scan)
+{
+	struct owner_pass *owners = scan->context;
+
+	sort_uids(owners->step++ == FIND_LIVE ? &owners->known : &owners->lost);
+	return ERR_OK;
+}
+
+static enum err add_steps(struct owner_pass *owners)
+{
+	const struct key_scan scan = {.visit = visit_object, .end = end_step, .context = owners};
+	struct engine *engine = owners->pass.engine;
+	struct job *job = pass_scan_job(&owners->pass);
+	enum err e =
+		job ? records_scan(&engine->reader, RECORD_INTACT, note_intact, owners) : ERR_NOMEM;
+
+	for (int step = FIND_LIVE; !e && step <= ADD_OTHERS; step++)
+		e = key_scan_add(job, rules_registry(engine->config.ledger.rules), scan);
+	return e ? e : owners->e;
+}
+
+static void protection_fini(struct pass *pass)
+{
+	struct owner_pass *owners = container_of(pass, struct owner_pass, pass);
+
+	free(owners->known.list);
+	free(owners->lost.list);
 }
 
 static void protection_done(struct pass *pass, enum err e)
@@ -291,18 +272,12 @@ static void protection_done(struct pass *pass, enum err e)
 
 void lost_owners_protect(struct engine *engine)
 {
-	static const struct pass_steps steps = {
-		.key = protect_key, .end = put_protected, .done = protection_done};
-	struct owner_scan scan = {.engine = engine};
-	struct owner_pass *owners;
-	enum err e;
+	static const struct pass_steps steps = {.key = protect_key,
+						.end = put_protected,
+						.done = protection_done,
+						.fini = protection_fini};
+	struct owner_pass *owners = pass_new(engine, &steps, sizeof(*owners));
 
-	arena_init(&scan.arena, KEY_ARENA_BYTES);
-	e = find_lost(&scan);
-	owners = pass_new(engine, &steps, sizeof(*owners) + scan.lost.count * sizeof(uint64_t));
 	if (owners)
-		pass_end(&owners->pass, e ? e : add_dependents(&scan, owners));
-	arena_fini(&scan.arena);
-	free(scan.known.list);
-	free(scan.lost.list);
+		pass_end(&owners->pass, add_steps(owners));
 }

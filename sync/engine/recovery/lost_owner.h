@@ -14,7 +14,8 @@
 
 #include "sync/engine/internal.h"
 
-/* Clears recovery.may_lack_owners when all writes are durable.  After an error, call it again. */
+/* Reads all objects in slices.  Clears recovery.may_lack_owners when all writes are durable.
+ * After an error, call it again. */
 void lost_owners_protect(struct engine *engine);
 
 #endif

@@ -15,7 +15,6 @@
 #define SITE_INTERVAL_MS 3000
 #define HUB_INTERVAL_MS (REVIEW_ORPHAN_AGE_MS / 6)
 #define REVIEWED_KEYS_MAX 4096 /* Further keys wait for one of these, or for an operator. */
-#define SERVICES_BYTES_MAX (256 * MIB)
 
 struct change_search {
 	int64_t after;
@@ -73,7 +72,7 @@ static enum err take_key(struct review_job *job, struct bytes key, struct bytes 
 		job->keys = arena_calloc(arena, REVIEWED_KEYS_MAX, sizeof(*job->keys));
 	if (!job->keys || !arena_copy(arena, key, &job->keys[job->count++]))
 		return fault(ERR_NOMEM, "the keys of a review");
-	return survey_for_key(&job->survey, engine, key, arena);
+	return survey_for_key(&job->survey, &job->job, key);
 }
 
 static bool take_held(void *context, struct bytes key, struct bytes record)
@@ -175,8 +174,12 @@ static void review_held(struct engine *engine)
 
 /* --- duplicates among the site's Services ----------------------------------------------------- */
 
-static void report_duplicates(struct engine *engine, const struct survey *survey)
+/* Returns BUSY, because the job writes nothing. */
+static enum err report_duplicates(struct job *base)
 {
+	const struct review_job *job = container_of(base, struct review_job, job);
+	const struct survey *survey = &job->survey;
+	struct engine *engine = base->engine;
 	int64_t reported = engine->review.services_revision;
 
 	for (size_t i = 1; i < survey->allocation_count; i++) {
@@ -190,47 +193,42 @@ static void report_duplicates(struct engine *engine, const struct survey *survey
 			 (int)other->key.size, (const char *)other->key.data);
 		engine_notice(engine, NOTICE_ALLOCATED_TWICE, NULL, one->key, text);
 	}
+	engine->review.services_revision = job->revision;
+	return ERR_BUSY;
 }
 
-static enum err review_services(struct engine *engine, struct arena *arena)
+static void review_services(struct engine *engine)
 {
-	const struct bytes parts[] = {rules_registry(engine->config.ledger.rules),
-				      BYTES_LITERAL(SURVEY_SERVICES)};
-	int64_t revision = store_settled(engine->store);
-	struct survey survey = {0};
-	struct bytes prefix;
+	static const struct job_steps steps = {.prepare = report_duplicates};
+	struct review_job *job = job_new(engine, &steps, sizeof(*job));
+	struct bytes registry = rules_registry(engine->config.ledger.rules);
+	char prefix[RULES_TEXT_BYTES_MAX + sizeof("/" SURVEY_SERVICES)];
 	bool is_changed;
 	enum err e;
 
-	if (!slice_join(arena, parts, 2, &prefix))
-		return fault(ERR_NOMEM, "a key prefix");
-	e = has_changed(engine, prefix, engine->review.services_revision, &is_changed);
+	if (!job)
+		return;
+	snprintf(prefix, sizeof(prefix), "%.*s" SURVEY_SERVICES, (int)registry.size,
+		 (const char *)registry.data);
+	job->revision = store_settled(engine->store);
+	job->job.is_background = true;
+	e = has_changed(engine, bytes_of_string(prefix), engine->review.services_revision,
+			&is_changed);
 	if (!e && is_changed)
-		e = survey_services(&survey, engine, arena);
+		e = survey_services(&job->survey, &job->job);
 	if (e)
-		return e;
-	report_duplicates(engine, &survey);
-	engine->review.services_revision = revision;
-	return ERR_OK;
+		job_fail(&job->job, e);
+	else
+		job_add(&job->job);
 }
 
 /* --- the tick --------------------------------------------------------------------------------- */
 
 static void review_site(struct engine *engine)
 {
-	struct arena arena;
-	enum err e;
-
-	if (engine->review.services_revision < store_settled(engine->store)) {
-		arena_init(&arena, SERVICES_BYTES_MAX);
-		e = review_services(engine, &arena);
-		arena_fini(&arena);
-		if (e) {
-			engine_die(engine, e);
-			return;
-		}
-	}
-	if (engine->stamper->has_held)
+	if (engine->review.services_revision < store_settled(engine->store) && !engine->background)
+		review_services(engine);
+	if (engine->stamper->has_held && !engine_is_over(engine))
 		review_held(engine);
 	if (engine->stamper->has_held && !engine_is_over(engine))
 		review_deletions(engine);

@@ -14,10 +14,8 @@
 
 struct deletions_pass {
 	struct pass pass;
-	size_t guards;	      /* guarded deletions that the scan has passed */
-	struct buffer folder; /* of the mass deletion that the scan is counting */
-	int64_t deletions;
-	bool is_offset;
+	size_t guards;		     /* guarded deletions that the scan has passed */
+	struct folder_count *folder; /* of the last held mass deletion */
 	enum err e;
 };
 
@@ -79,42 +77,45 @@ static enum err add_empty(struct deletions_pass *review)
 	return e ? e : review->e;
 }
 
-static void judge_folder(struct deletions_pass *review)
+static bool take_offset(void *context, struct bytes key, struct bytes record)
 {
-	if (review->deletions && !review->e)
-		review->e =
-			gate_breaker_is_offset(review->pass.engine, buffer_bytes(&review->folder),
-					       review->deletions, &review->is_offset);
-	review->deletions = 0;
+	const struct folder_count *count = context;
+
+	(void)record;
+	return bytes_equal(breaker_folder_of(key), breaker_folder_of(count->key)) &&
+	       pass_add(count->context, key);
 }
 
-/* The keys are sorted, so those of a folder are adjacent.  The scan ends at an offset folder. */
+/* The next review counts again, because the pass may fail. */
+static enum err judge_folder(struct key_scan *scan)
+{
+	struct folder_count *count = scan->context;
+
+	if (!gate_breaker_is_offset(count))
+		return ERR_OK;
+	count->engine->review.merges_seen = 0;
+	return engine_records(&count->engine->reader, RECORD_HELD, scan->prefix, take_offset,
+			      count);
+}
+
+/* The keys are sorted, so those of a folder are adjacent. */
 static bool count_deletion(void *context, struct bytes key, struct bytes record)
 {
 	struct deletions_pass *review = context;
+	struct bytes folder = breaker_folder_of(key);
+	struct pass *pass = &review->pass;
 	struct held_record held;
 
-	if (!held_record_decode(record, &held) || held.cause != HELD_BREAKER)
+	if (!held_record_decode(record, &held) || !is_only_mass_deletion(pass->engine, &held) ||
+	    !gate_breaker_can_offset(pass->engine, folder))
 		return true;
-	if (!bytes_equal(breaker_folder_of(key), buffer_bytes(&review->folder))) {
-		judge_folder(review);
-		if (review->is_offset || review->e)
-			return false;
-		review->folder.size = 0;
-		if (!buffer_append(&review->folder, breaker_folder_of(key)))
-			review->folder.size = 0;
-	}
-	review->deletions += is_only_mass_deletion(review->pass.engine, &held);
-	return true;
-}
-
-static bool take_offset(void *context, struct bytes key, struct bytes record)
-{
-	struct deletions_pass *review = context;
-
-	(void)record;
-	return bytes_equal(breaker_folder_of(key), buffer_bytes(&review->folder)) &&
-	       pass_add(&review->pass, key);
+	if (!review->folder || !bytes_equal(folder, breaker_folder_of(review->folder->key)))
+		review->folder = gate_count_objects(pass_scan_job(pass), key, judge_folder, pass);
+	if (review->folder)
+		review->folder->deletions++;
+	else
+		review->e = fault(ERR_NOMEM, "the count of a folder");
+	return !review->e;
 }
 
 /* New objects from the hub can only have come with a merge. */
@@ -125,15 +126,8 @@ static enum err add_offset(struct deletions_pass *review)
 
 	if (engine->review.merges_seen == engine->clock_versions[GROUP_CORE])
 		return ERR_OK;
-	review->folder = BUFFER_INIT(SPACE_NAME_BYTES);
+	engine->review.merges_seen = engine->clock_versions[GROUP_CORE];
 	e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), count_deletion, review);
-	judge_folder(review);
-	if (!e && review->is_offset)
-		e = engine_records(&engine->reader, RECORD_HELD, buffer_bytes(&review->folder),
-				   take_offset, review);
-	else
-		engine->review.merges_seen = engine->clock_versions[GROUP_CORE];
-	buffer_fini(&review->folder);
 	return e ? e : review->e;
 }
 

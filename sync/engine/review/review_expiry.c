@@ -5,7 +5,6 @@
  * 0.3.0 or earlier would list each deletion by the hub as pending. */
 #include "sync/engine/apply/decide.h"
 #include "sync/engine/gate/ignore.h"
-#include "sync/engine/gate/survey.h"
 #include "sync/engine/pass.h"
 #include "sync/engine/review/review.h"
 #include "sync/rules/site_secrets.h"
@@ -16,7 +15,6 @@ struct orphan_pass {
 	struct pass pass;
 	struct site machine; /* that is the site now */
 	int64_t before_ms;
-	enum err e;
 };
 
 static bool is_orphan_cell(const struct orphan_pass *orphans, const struct cell *cell)
@@ -47,37 +45,38 @@ static enum err expire(struct pass *pass, struct open_key *open)
 	return decide_delete(pass->engine, open->apply, open->key);
 }
 
-static bool take_orphan(void *context, const struct keys_row *row)
+static enum err take_orphan(struct key_scan *scan, const struct keys_row *row)
 {
-	struct orphan_pass *orphans = context;
+	struct orphan_pass *orphans = scan->context;
 	const struct stamper *stamper = orphans->pass.engine->stamper;
 	const struct rule *rule = scope_rule(stamper->scope, row->key);
 	const struct apply_row key = {.kv.value = row->value, .meta = row->meta, .live = true};
 	struct row_meta meta;
 	struct state state;
-	struct arena arena;
-
-	if (!row->live || !row->meta.size || !rule || !ignore_is_transient(rule))
-		return true;
-	arena_init(&arena, KEY_ARENA_BYTES);
-	orphans->e = key_decode(stamper, &key, &arena, &meta, &state);
-	if (!orphans->e && is_orphan(orphans, &state) && !pass_add(&orphans->pass, row->key))
-		orphans->e = fault(ERR_NOMEM, "the keys of a pass");
-	arena_fini(&arena);
-	return !orphans->e;
-}
-
-static enum err take_orphans(struct orphan_pass *orphans, const char *resource)
-{
-	struct engine *engine = orphans->pass.engine;
-	struct bytes registry = rules_registry(engine->config.ledger.rules);
-	char prefix[SPACE_NAME_BYTES];
 	enum err e;
 
+	if (!row->live || !row->meta.size || !rule || !ignore_is_transient(rule))
+		return ERR_OK;
+	e = key_decode(stamper, &key, &scan->scratch, &meta, &state);
+	if (!e && is_orphan(orphans, &state) && !pass_add(&orphans->pass, row->key))
+		e = fault(ERR_NOMEM, "the keys of a pass");
+	return e;
+}
+
+/* expire() checks each key again, so merges may run during the scan. */
+static enum err take_orphans(struct orphan_pass *orphans, const char *resource)
+{
+	struct bytes registry = rules_registry(orphans->pass.engine->config.ledger.rules);
+	struct job *job = pass_scan_job(&orphans->pass);
+	char prefix[SPACE_NAME_BYTES];
+
+	if (!job)
+		return ERR_NOMEM;
+	job->is_background = true;
 	snprintf(prefix, sizeof(prefix), "%.*s%s/", (int)registry.size, (const char *)registry.data,
 		 resource);
-	e = survey_scan(engine, bytes_of_string(prefix), true, take_orphan, orphans);
-	return e ? e : orphans->e;
+	return key_scan_add(job, bytes_of_string(prefix),
+			    (struct key_scan){.visit = take_orphan, .context = orphans});
 }
 
 void review_expire_orphans(struct engine *engine)
@@ -89,7 +88,7 @@ void review_expire_orphans(struct engine *engine)
 	enum err e;
 
 	if (!rules_are_of_hub(engine->config.ledger.rules) || engine->record_count < 2 ||
-	    list_is_empty(peers) || peers->next != peers->prev)
+	    list_is_empty(peers) || peers->next != peers->prev || engine->background)
 		return;
 	peer = container_of(peers->next, struct engine_peer, node);
 	orphans = peer->is_ready ? pass_new(engine, &steps, sizeof(*orphans)) : NULL;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_expiry.c - the Events and heartbeats of a machine that was replaced. */
-#include "sync/engine/review/review.h"
+#include "sync/engine/internal.h"
 #include "sync/rules/site_secrets.h"
 #include "tests/unit/engine/engine_rig.h"
 
@@ -73,7 +73,17 @@ static void test_a_hub_deletes_only_what_the_replaced_machine_left(void **state)
 	assert_int_equal(counts.held, 0);
 	assert_int_equal(site->notices[NOTICE_HELD], 0);
 
-	pass_time(&rig, 4 * REVIEW_ORPHAN_AGE_MS);
+	/* The search reads one key in each slice, and the site's changes do not wait for it. */
+	hub->engine->config.slice_reads = 1;
+	rig.now_ms += 4 * REVIEW_ORPHAN_AGE_MS;
+	engine_tick(hub->engine);
+	rig_put(site, CONFIG, "2");
+	while (rig_step(&rig))
+		continue;
+	assert_string_equal(rig_get(hub, CONFIG), "2");
+	assert_non_null(rig_get(hub, OLD_EVENT));
+
+	rig_settle(&rig);
 	assert_null(rig_get(hub, OLD_EVENT));
 	assert_null(rig_get(hub, OLD_LEASE));
 	assert_non_null(rig_get(hub, NEW_EVENT));
