@@ -138,6 +138,9 @@ enum err engine_open(const struct engine_config *config, struct store *store,
 /* Submits what makes the identity durable. */
 enum err engine_start(struct engine *engine);
 bool engine_is_ready(const struct engine *engine);
+/* Whether it has begun a new incarnation and moved the head.  A twin's clients may write from then
+ * on, although the engine may still scan for a long time before it is ready. */
+bool engine_has_jumped(const struct engine *engine);
 /* Whether the store has enough space to keep compacted rows for an absent peer. */
 bool engine_may_hold_log(struct store *store);
 /* A fault, or a disk without room for a new incarnation: nothing goes on.  The host ends the

@@ -35,6 +35,11 @@ bool engine_is_ready(const struct engine *engine)
 	return engine->phase == PHASE_RUNNING;
 }
 
+bool engine_has_jumped(const struct engine *engine)
+{
+	return engine->has_jumped;
+}
+
 bool engine_is_dead(const struct engine *engine)
 {
 	return engine->phase == PHASE_DEAD;

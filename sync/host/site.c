@@ -223,6 +223,16 @@ void sync_site_recount(struct sync_site *site)
 		root_watch_forget(&site->counters.root);
 }
 
+/* After a rollback, a twin may scan for minutes.  The hub's clients and other sites do not wait. */
+static void stop_waiting_for_twin(struct sync_site *site)
+{
+	if (site->is_ready || !site->config.is_hub || !site->config.space.size ||
+	    site->config.mirror || !engine_has_jumped(site->engine))
+		return;
+	site->is_ready = true;
+	site->config.ready(site->config.context);
+}
+
 static void on_timer(struct loop_timer *timer)
 {
 	struct sync_site *site = container_of(timer, struct sync_site, timer);
@@ -232,6 +242,7 @@ static void on_timer(struct loop_timer *timer)
 		return;
 	engine_tick(site->engine);
 	look_for_death(site);
+	stop_waiting_for_twin(site);
 	if (site->ticks++ >= site->recount_tick) {
 		site->recount_tick = site->ticks + CONFLICTS_TICKS - 1;
 		sync_site_recount(site);

@@ -193,12 +193,23 @@ static enum err visit_log(void *context, const struct log_row *row)
 	return fault(ERR_NOMEM, "keys of an incarnation");
 }
 
-/* Else every key is looked at; deletes that nobody heard of are undone by the others' copies. */
+/* Otherwise the keys are scanned.  The peers' copies undo deletes that nobody heard of. */
 static bool is_told(const struct pass *pass, const struct keys_row *row)
 {
 	enum group group;
 
 	return scope_tells(pass->engine->stamper->scope, row->key, row->meta, &group);
+}
+
+/* No row up to this revision has a write that needs a new name.  That is the common revision,
+ * unless the twin was imported from etcd after it: an import gives rows lower revisions than their
+ * writes.  It always creates a new database, so it precedes any restore of that database. */
+static int64_t unaffected_end(const struct engine *engine)
+{
+	int64_t restored = store_restored(engine->store), common = engine->heal.common;
+	bool may_be_imported = !engine_has_controllers(engine) && (!restored || common < restored);
+
+	return engine->config.one_change || may_be_imported ? 0 : common;
 }
 
 void heal_go_on(struct engine *engine)
@@ -210,11 +221,12 @@ void heal_go_on(struct engine *engine)
 
 	if (!pass)
 		return;
+	engine->has_jumped = true;
 	e = record_get_number(&engine->reader, record_named("healing-seen"),
 			      &container_of(pass, struct anew, pass)->seen);
 	if (!e && engine->heal.common < engine->heal.end)
 		e = engine->heal.common < store_swept(engine->store)
-			    ? pass_add_range(pass, PASS_ALL, PASS_ALL, is_told)
+			    ? pass_add_changed(pass, unaffected_end(engine), is_told)
 			    : pass_add_log(pass, engine->heal.common, engine->heal.end, visit_log);
 	pass_end(pass, e);
 }
