@@ -17,6 +17,7 @@
  *   would hold back the sweep for all. */
 #include "sync/engine/incarnation/horizon.h"
 #include "sync/engine/incarnation/proofs.h"
+#include "sync/engine/scan_slice.h"
 #include "sync/engine/window/cutting.h"
 #include "sync/engine/window/heartbeat_delay.h"
 #include "sync/engine/window/overtake.h"
@@ -169,10 +170,11 @@ static bool is_waiting(const struct engine_peer *peer, const struct push *push)
 }
 
 /* Rows that are nobody's business are passed over, however many: a vector that gained nothing but
- * their revisions can wait for what comes after them. */
+ * their revisions can wait for what comes after them.  The first window of a stream does not wait,
+ * because the peer would ask for it again, and the reading would start over. */
 static bool is_passed_over(const struct cutting *cutting)
 {
-	return !cutting->window.entry_count &&
+	return !cutting->window.entry_count && !cutting->peer->pushes[cutting->group].is_whole &&
 	       (cutting->to < cut_head(cutting->engine) || heartbeat_delay_skips_echo(cutting)) &&
 	       cutting->to - cutting->from <= EMPTY_WINDOW_REVISIONS;
 }
@@ -271,6 +273,7 @@ static bool may_send(const struct engine_peer *peer, enum group group)
 
 void push_pump(struct engine_peer *peer, enum group group)
 {
+	struct scan_slice slice = scan_slice_begin(peer->engine);
 	struct push *push = &peer->pushes[group];
 	int64_t own;
 
@@ -283,7 +286,7 @@ void push_pump(struct engine_peer *peer, enum group group)
 	pass_over(peer, push);
 	while (push->on && !engine_is_over(peer->engine) && may_send(peer, group) &&
 	       push->scanned < cut_head(peer->engine) && !is_waiting(peer, push) &&
-	       !transfer_is_sending(peer, group))
+	       !transfer_is_sending(peer, group) && scan_slice_allows_read(&slice))
 		push_one(peer, group);
 	if (transfer_is_sending(peer, group)) {
 		if (push->on)
