@@ -3,14 +3,16 @@
 
 #include "shim/base/slice.h"
 #include "sync/codec/lifecycle.h"
-#include "sync/engine/gate/survey.h"
+#include "sync/engine/gate/gate.h"
 
 #include <sys/param.h>
 
-#define OWNERS_SEARCHED_MAX 8 /* Each search reads all objects. */
+#define OWNERS_SEARCHED_MAX 8 /* Each search passes over all keys. */
 
 struct uid_search {
+	struct reply *reply;
 	struct bytes uid;
+	struct bytes name, namespace; /* Only the objects that match these are read; empty: any. */
 	bool wants_dependent; /* of the object with that UID, instead of the object itself */
 	struct arena scratch;
 	bool is_found;
@@ -28,13 +30,21 @@ static bool is_owned_by(const struct lifecycle *object, struct bytes uid)
 static bool visit_object(void *context, const struct keys_row *row)
 {
 	struct uid_search *search = context;
+	struct rules_key key = scope_key(search->reply->scope, row->key);
 	struct lifecycle object;
+	struct apply_row read;
 
-	if (!row->live || !row->value.size || !search->uid.size ||
-	    !memmem(row->value.data, row->value.size, search->uid.data, search->uid.size))
+	if (!row->live || !search->uid.size ||
+	    (search->name.size && !bytes_equal(key.name, search->name)) ||
+	    (search->namespace.size && key.namespace.size &&
+	     !bytes_equal(key.namespace, search->namespace)))
 		return true;
 	arena_reset(&search->scratch);
-	search->e = lifecycle_read(row->value, &search->scratch, &object);
+	search->e = gate_read_row(search->reply->inspect->config.engine, row->key, &search->scratch,
+				  &read);
+	if (search->e || !read.live)
+		return !search->e;
+	search->e = lifecycle_read(read.kv.value, &search->scratch, &object);
 	if (!search->e)
 		search->is_found = search->wants_dependent ? is_owned_by(&object, search->uid)
 							   : bytes_equal(object.uid, search->uid) &&
@@ -46,9 +56,10 @@ static bool find_object(struct reply *reply, struct uid_search search)
 {
 	enum err e;
 
+	search.reply = reply;
 	arena_init(&search.scratch, KEY_ARENA_BYTES);
 	e = survey_scan(reply->inspect->config.engine, rules_registry(reply->scope->view.rules),
-			true, visit_object, &search);
+			false, visit_object, &search);
 	arena_fini(&search.scratch);
 	reply_error(reply, e ? e : search.e);
 	return search.is_found;
@@ -63,7 +74,8 @@ static bool becomes_garbage(struct reply *reply, const struct lifecycle *before,
 	for (size_t i = 0; i < after->owner_count; i++)
 		has_new_owner |= !is_owned_by(before, after->owners[i].uid);
 	for (size_t i = 0; has_new_owner && i < MIN(after->owner_count, OWNERS_SEARCHED_MAX); i++)
-		if (find_object(reply, (struct uid_search){.uid = after->owners[i].uid}))
+		if (find_object(reply, (struct uid_search){.uid = after->owners[i].uid,
+							   .name = after->owners[i].name}))
 			return false;
 	return has_new_owner;
 }
@@ -96,7 +108,10 @@ const char *data_loss_find(struct reply *reply, const struct key_report *report,
 		return "replaces a bound claim, so Kubernetes may delete its volume";
 	if (slice_is(report->policy.subject.key.resource, "persistentvolumes"))
 		return "replaces a volume";
-	return find_object(reply, (struct uid_search){.uid = before.uid, .wants_dependent = true})
+	return find_object(reply,
+			   (struct uid_search){.uid = before.uid,
+					       .namespace = report->policy.subject.key.namespace,
+					       .wants_dependent = true})
 		       ? "replaces an object that owns others, so Kubernetes deletes them"
 		       : NULL;
 }
