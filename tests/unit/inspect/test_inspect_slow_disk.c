@@ -252,7 +252,7 @@ static void test_the_check_for_data_loss_reads_only_possible_owners_and_dependen
 	put_at(hub, CLAIM, "PersistentVolumeClaim", OWNER("first"), bound);
 	deliver();
 	put_at(hub, CLAIM, "PersistentVolumeClaim", OWNER("db"), bound);
-	put_at(site, CLAIM, "PersistentVolumeClaim", OWNER("second"), bound);
+	put_at(site, CLAIM, "PersistentVolumeClaim", "", bound);
 	put_at(site, SECRET, "Secret", "", "");
 	rig_put(hub, SECRET,
 		"{\"kind\":\"Secret\",\"apiVersion\":\"v1\",\"metadata\":{\"uid\":\"2\"}}");
