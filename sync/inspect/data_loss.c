@@ -8,12 +8,14 @@
 #include <sys/param.h>
 
 #define OWNERS_SEARCHED_MAX 8 /* Each search passes over all keys. */
+#define DEPENDENTS_SEARCH_MS 2000 /* All sites of a hub wait for the search. */
 
 struct uid_search {
 	struct reply *reply;
 	struct bytes uid;
 	struct bytes name, namespace; /* Only the objects that match these are read; empty: any. */
 	bool wants_dependent; /* of the object with that UID, instead of the object itself */
+	int64_t end_ms;	      /* after which a possible dependent counts as found */
 	struct arena scratch;
 	bool is_found;
 	enum err e;
@@ -30,6 +32,7 @@ static bool is_owned_by(const struct lifecycle *object, struct bytes uid)
 static bool visit_object(void *context, const struct keys_row *row)
 {
 	struct uid_search *search = context;
+	struct engine *engine = search->reply->inspect->config.engine;
 	struct rules_key key = scope_key(search->reply->scope, row->key);
 	struct lifecycle object;
 	struct apply_row read;
@@ -39,9 +42,11 @@ static bool visit_object(void *context, const struct keys_row *row)
 	    (search->namespace.size && key.namespace.size &&
 	     !bytes_equal(key.namespace, search->namespace)))
 		return true;
+	search->is_found = search->wants_dependent && engine_now(engine) > search->end_ms;
+	if (search->is_found)
+		return false;
 	arena_reset(&search->scratch);
-	search->e = gate_read_row(search->reply->inspect->config.engine, row->key, &search->scratch,
-				  &read);
+	search->e = gate_read_row(engine, row->key, &search->scratch, &read);
 	if (search->e || !read.live)
 		return !search->e;
 	search->e = lifecycle_read(read.kv.value, &search->scratch, &object);
@@ -94,6 +99,23 @@ static const char *find_in_update(struct reply *reply, const struct lifecycle *b
 	return NULL;
 }
 
+static const char *find_dependent(struct reply *reply, struct bytes uid, struct bytes namespace)
+{
+	const struct engine *engine = reply->inspect->config.engine;
+	const struct uid_search search = {.uid = uid,
+					  .namespace = namespace,
+					  .wants_dependent = true,
+					  .end_ms = engine_now(engine) + DEPENDENTS_SEARCH_MS};
+
+	if (!find_object(reply, search))
+		return NULL;
+	return engine_now(engine) > search.end_ms
+		       ? "replaces an object that may own others, which Kubernetes would delete. "
+			 "The "
+			 "disk was too slow to check all objects"
+		       : "replaces an object that owns others, so Kubernetes deletes them";
+}
+
 const char *data_loss_find(struct reply *reply, const struct key_report *report, struct bytes value)
 {
 	struct lifecycle before, after;
@@ -108,12 +130,7 @@ const char *data_loss_find(struct reply *reply, const struct key_report *report,
 		return "replaces a bound claim, so Kubernetes may delete its volume";
 	if (slice_is(report->policy.subject.key.resource, "persistentvolumes"))
 		return "replaces a volume";
-	return find_object(reply,
-			   (struct uid_search){.uid = before.uid,
-					       .namespace = report->policy.subject.key.namespace,
-					       .wants_dependent = true})
-		       ? "replaces an object that owns others, so Kubernetes deletes them"
-		       : NULL;
+	return find_dependent(reply, before.uid, report->policy.subject.key.namespace);
 }
 
 bool data_loss_check(struct reply *reply, const struct key_report *report, struct bytes value)

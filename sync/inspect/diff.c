@@ -5,6 +5,7 @@
  * while there is no link.  here: what has come and waits.  What the peer has written and could not
  * tell is not known, and the answer says so. */
 #include "sync/engine/gate/ignore.h"
+#include "sync/engine/pass.h"
 #include "sync/engine/peer/peer_lag.h"
 #include "sync/inspect/internal.h"
 
@@ -25,9 +26,6 @@ static bool take(void *context, struct bytes key)
 
 	if (!reply_wants(reply, key))
 		return true;
-	for (size_t i = 0; i < comparing->count; i++)
-		if (bytes_equal(comparing->keys[i], key))
-			return true;
 	comparing->is_cut = comparing->count == reply->question.limit;
 	if (comparing->is_cut)
 		return false;
@@ -118,12 +116,36 @@ static void tell_there(struct comparing *comparing, struct bytes key)
 	out_end(&reply->out);
 }
 
+/* The index in memory names the changed keys, so only those that may be listed are read. */
+static enum err take_untold(struct comparing *comparing)
+{
+	const struct keys_op op = {.key = PASS_ALL, .end = PASS_ALL, .meta_after = INT64_MAX};
+	struct inspect *inspect = comparing->reply->inspect;
+	struct store_keys *keys = NULL;
+	bool found = true, is_untold;
+	struct keys_row row;
+	int64_t head;
+	enum err e = comparing->lag.revision < store_swept(inspect->config.store)
+			     ? ERR_COMPACTED
+			     : space_keys_open(&inspect->reader, &op, &keys, &head);
+
+	while (!e && found) {
+		e = space_keys_next(&inspect->reader, keys, &row, &found);
+		if (e || !found || row.newest_revision <= comparing->lag.revision ||
+		    !reply_wants(comparing->reply, row.key))
+			continue;
+		e = engine_is_untold(inspect->config.engine, &inspect->reader, &comparing->lag,
+				     row.key, &is_untold);
+		found = !is_untold || take(comparing, row.key);
+	}
+	store_keys_close(keys);
+	return e;
+}
+
 static void compare_there(struct comparing *comparing)
 {
 	struct reply *reply = comparing->reply;
-	struct inspect *inspect = reply->inspect;
-	enum err e = engine_untold(inspect->config.engine, &inspect->reader, &comparing->lag, take,
-				   comparing);
+	enum err e = take_untold(comparing);
 
 	if (e == ERR_COMPACTED) {
 		out_bytes(

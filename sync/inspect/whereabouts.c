@@ -11,19 +11,6 @@
 #include "sync/engine/peer/peer_lag.h"
 #include "sync/inspect/internal.h"
 
-struct finding {
-	struct bytes key;
-	bool found;
-};
-
-static bool find(void *context, struct bytes key)
-{
-	struct finding *finding = context;
-
-	finding->found = bytes_equal(finding->key, key);
-	return !finding->found;
-}
-
 /* The first field in which this site's value is not the one that is shown. */
 static const struct choice *find_overruled(const struct choices *choices, const struct site *self,
 					   size_t *ret_at)
@@ -123,25 +110,24 @@ static void say_not_delivered(struct reply *reply, const struct peer_lag *lag, b
 static void look_for(struct reply *reply, bool wants_visible)
 {
 	struct inspect *inspect = reply->inspect;
-	struct finding finding = {.found = false};
 	struct peer_lag lag = {.revision = -1};
 	struct key_report report;
-	bool is_known, is_taken;
+	bool is_known, is_taken, is_untold = false;
 	enum err e = ERR_OK;
 
 	if (!reply_find(reply, &report))
 		return;
-	finding.key = report.key;
 	is_known = engine_peer_lag(inspect->config.engine, &lag);
 	if (is_known)
-		e = engine_untold(inspect->config.engine, &inspect->reader, &lag, find, &finding);
+		e = engine_is_untold(inspect->config.engine, &inspect->reader, &lag, report.key,
+				     &is_untold);
 	if (e != ERR_COMPACTED && reply_error(reply, e))
 		return;
 	out_bytes(&reply->out, "key", reply_key_text(reply, report.key));
 	if (is_known)
 		out_bytes(&reply->out, "peer", bytes_of_string(reply_site(reply, &lag.site)));
 	is_taken = !is_known || peer_lag_takes(inspect->config.engine, &lag, report.key);
-	if (!is_known || e || finding.found || !is_taken) {
+	if (!is_known || e || is_untold || !is_taken) {
 		say_not_delivered(reply, &lag, is_taken);
 	} else if (!wants_visible) {
 		out_bytes(&reply->out, "state", BYTES_LITERAL("delivered"));

@@ -43,53 +43,40 @@ bool peer_lag_takes(const struct engine *engine, const struct peer_lag *lag, str
 	       rules_covers(engine->config.ledger.rules, bytes_of_string(peer->namespaces), key);
 }
 
-/* --- the log ---------------------------------------------------------------------------------- */
+/* --- what the peer lacks ---------------------------------------------------------------------- */
 
-struct telling {
-	const struct engine *engine;
-	const struct peer_lag *lag;
-	untold_fn *fn;
-	void *context;
-	struct arena arena;
-	bool is_over;
-};
-
-/* What came from the peer itself it knows. */
-static bool is_news(const struct telling *telling, const struct row_meta *meta)
+/* The peer knows what came from itself. */
+static bool is_news(const struct peer_lag *lag, const struct row_meta *meta)
 {
 	for (size_t i = 0; i < meta->touch_count; i++)
-		if (memcmp(&meta->touches[i].actor.site, &telling->lag->site, SITE_BYTES) != 0)
+		if (memcmp(&meta->touches[i].actor.site, &lag->site, SITE_BYTES) != 0)
 			return true;
 	return false;
 }
 
-static enum err visit(void *context, const struct log_row *row)
+enum err engine_is_untold(const struct engine *engine, struct space_reader *reader,
+			  const struct peer_lag *lag, struct bytes key, bool *ret_is)
 {
-	struct telling *telling = context;
-	const struct scope *scope = telling->engine->stamper->scope;
-	struct row_meta meta;
-	enum group group;
-	enum err e;
+	int64_t revision = store_settled(engine->store);
+	enum err e = lag->revision < store_swept(engine->store) ? ERR_COMPACTED : ERR_OK;
+	struct arena arena;
 
-	if (telling->is_over || !scope_tells(scope, row->key, row->meta, &group) ||
-	    group != GROUP_CORE)
-		return ERR_OK;
-	arena_reset(&telling->arena);
-	e = row_meta_decode(row->meta, &telling->arena, &meta);
-	if (!e && (!row->merged || is_news(telling, &meta)))
-		telling->is_over = !telling->fn(telling->context, row->key);
-	return e;
-}
+	*ret_is = false;
+	arena_init(&arena, KEY_ARENA_BYTES);
+	while (!e && !*ret_is && revision > lag->revision) {
+		struct apply_row row;
+		struct row_meta meta;
+		enum group group;
 
-enum err engine_untold(const struct engine *engine, struct space_reader *reader,
-		       const struct peer_lag *lag, untold_fn *fn, void *context)
-{
-	struct telling telling = {.engine = engine, .lag = lag, .fn = fn, .context = context};
-	enum err e;
-
-	arena_init(&telling.arena, KEY_ARENA_BYTES);
-	e = space_log_all(reader, lag->revision, store_settled(engine->store), visit, &telling,
-			  &telling.is_over);
-	arena_fini(&telling.arena);
+		arena_reset(&arena);
+		e = space_key_at(reader, key, revision, &arena, &row);
+		if (e || !row.found || row.newest_revision <= lag->revision)
+			break;
+		e = row_meta_decode(row.meta, &arena, &meta);
+		*ret_is = !e && scope_tells(engine->stamper->scope, key, row.meta, &group) &&
+			  group == GROUP_CORE && (!row.merged || is_news(lag, &meta));
+		revision = row.newest_revision - 1;
+	}
+	arena_fini(&arena);
 	return e;
 }

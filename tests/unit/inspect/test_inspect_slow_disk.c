@@ -233,11 +233,11 @@ static void test_the_search_for_lost_owners_reads_in_slices(void **state)
 	end();
 }
 
-static void expect_resolution_with_few_reads(const char *command)
+static void expect_few_reads(const char *command, enum answer_status expected)
 {
 	count_reads(hub);
 	ask(HUB, command);
-	assert_int_equal(status, ANSWER_OK);
+	assert_int_equal(status, expected);
 	assert_in_range(rows_read, 1, KEYS / 2);
 }
 
@@ -258,8 +258,52 @@ static void test_the_check_for_data_loss_reads_only_possible_owners_and_dependen
 		"{\"kind\":\"Secret\",\"apiVersion\":\"v1\",\"metadata\":{\"uid\":\"2\"}}");
 	rig_connect(&rig, HUB, BERLIN);
 	settle();
-	expect_resolution_with_few_reads("conflicts resolve " CLAIM " --take hub");
-	expect_resolution_with_few_reads("conflicts resolve " SECRET " --take hub");
+	expect_few_reads("conflicts resolve " CLAIM " --take hub", ANSWER_OK);
+	expect_few_reads("conflicts resolve " SECRET " --take hub", ANSWER_OK);
+	end();
+}
+
+static int read_slowly(unsigned event, void *context, void *statement, void *unused)
+{
+	rig.now_ms += 500;
+	return count_row(event, context, statement, unused);
+}
+
+static void test_a_slow_search_for_dependents_ends_early_and_warns(void **state)
+{
+	(void)state;
+	start_twin("{}");
+	put_many(MAPS, 0, KEYS, "");
+	deliver();
+	put_at(site, SECRET, "Secret", "", "");
+	rig_put(hub, SECRET,
+		"{\"kind\":\"Secret\",\"apiVersion\":\"v1\",\"metadata\":{\"uid\":\"2\"}}");
+	rig_connect(&rig, HUB, BERLIN);
+	settle();
+	count_reads(hub);
+	sqlite3_trace_v2(hub->engine->reader.store->conn.db, SQLITE_TRACE_ROW, read_slowly, NULL);
+	ask(HUB, "conflicts resolve " SECRET " --take hub");
+	assert_int_equal(status, ANSWER_FAILED);
+	assert_non_null(strstr(answer, "too slow to check"));
+	assert_in_range(rows_read, 1, KEYS / 2);
+	end();
+}
+
+static void test_diff_and_wait_do_not_read_the_backlog(void **state)
+{
+	(void)state;
+	start_twin("{}");
+	put(SET, "");
+	meet();
+	part();
+	for (unsigned i = 0; i < KEYS; i++)
+		put_service(hub, 0, i);
+	put(FROM_HUB, "");
+	expect_few_reads("diff", ANSWER_OK);
+	assert_non_null(strstr(answer, "from-hub"));
+	expect_few_reads("wait --for delivered " FROM_HUB, ANSWER_NOT_YET);
+	ask(HUB, "wait --for delivered " SET);
+	assert_int_equal(status, ANSWER_OK);
 	end();
 }
 
@@ -277,6 +321,8 @@ int main(void)
 		cmocka_unit_test(test_the_search_for_lost_owners_reads_in_slices),
 		cmocka_unit_test(
 			test_the_check_for_data_loss_reads_only_possible_owners_and_dependents),
+		cmocka_unit_test(test_a_slow_search_for_dependents_ends_early_and_warns),
+		cmocka_unit_test(test_diff_and_wait_do_not_read_the_backlog),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
