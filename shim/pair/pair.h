@@ -40,6 +40,7 @@ struct pair_change {
 	struct bytes before_meta; /* sync's metadata for the two values */
 	struct bytes after_meta;
 	struct bytes sync_writes; /* from the sender's sync_writes_read(); may be empty */
+	bool is_kept;		  /* list the change, but do not serve it (kept_writes.h) */
 };
 
 /* Called on the pair's own thread. */
@@ -79,6 +80,9 @@ struct pair_hooks {
 	 * runs on the reader's thread, and may be NULL. */
 	enum err (*sync_writes_read)(struct store_reader *reader, int64_t after, int64_t last,
 				     struct arena *arena, struct bytes *ret_writes);
+	/* Finds the revision up to which the hub has this site's writes, or 0.  It runs on the
+	 * reader's thread, and may be NULL. */
+	enum err (*sync_acknowledged_read)(struct store_reader *reader, int64_t *ret_revision);
 	witness_route_fn *ask_hub; /* the route to the witness PAIR_HUB */
 	/* Returns the number of sync connections that this member has made to the hub. */
 	uint64_t (*hub_connections)(void *context);

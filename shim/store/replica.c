@@ -143,8 +143,8 @@ enum err replica_use_small_cache(struct store_reader *reader)
 	return conn_exec(&reader->conn, "PRAGMA cache_size=-64"); /* in KiB */
 }
 
-enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, replica_row_fn *fn,
-		      void *context)
+enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, bool with_values,
+		      replica_row_fn *fn, void *context)
 {
 	struct conn *conn = &reader->conn;
 	sqlite3_stmt *stmt = conn_stmt(conn, STMT_ROW_SCAN);
@@ -162,7 +162,7 @@ enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, re
 		e = conn_step(conn, stmt, &found);
 		if (e || !found)
 			break;
-		e = conn_row_read(conn, stmt, true, &row);
+		e = conn_row_read(conn, stmt, with_values, &row);
 		if (e)
 			break;
 		*next = row.rev + 1;

@@ -4,8 +4,12 @@
 #include "sync/ledger/journal.h"
 #include "sync/ledger/key.h"
 #include "sync/ledger/space.h"
+#include "sync/ledger/stamper.h"
+#include "sync/ledger/stampers.h"
 #include "sync/limits.h"
 #include "sync/merge/three_way.h"
+
+#include <assert.h>
 
 #define JOURNAL_FRAME_BYTES 128 /* the size of an entry without its key and value */
 
@@ -114,12 +118,28 @@ static enum err show(struct pending_row *writing, const struct shown *shown)
 
 static const struct space all;
 
+/* A twin, and a site with another key prefix, has its own journal, which its engine trims. */
+static enum err add_entry(struct divergence_write *merger, struct apply *apply,
+			  struct journal_entry entry)
+{
+	struct stamper *stamper = stampers_find(&merger->stamp, entry.key);
+	struct space_apply space = {stamper ? &stamper->space : &all, apply};
+	size_t bytes = entry.key.size + entry.sibling.value.size + JOURNAL_FRAME_BYTES;
+	uint8_t room[SPACE_NAME_BYTES];
+
+	if (stamper && stamper->space.records.size)
+		atomic_fetch_add(&stamper->journal_bytes, bytes);
+	else
+		merger->journaled += bytes;
+	entry.key = space_inside(space.space, entry.key, room);
+	return journal_add(&space, apply_revision(apply), &entry);
+}
+
 /* decided: an operator on this member replaced the values.  Otherwise they lost to the other
  * member's write. */
 static enum err note_lost(struct divergence_write *merger, struct apply *apply, struct bytes key,
 			  const struct three_way_merged *merged, bool decided)
 {
-	struct space_apply space = {&all, apply};
 	int64_t revision = apply_revision(apply);
 	enum err e = ERR_OK;
 
@@ -135,8 +155,7 @@ static enum err note_lost(struct divergence_write *merger, struct apply *apply, 
 				    .value = lost->column.bytes},
 		};
 
-		e = journal_add(&space, revision, &entry);
-		merger->journaled += key.size + lost->column.bytes.size + JOURNAL_FRAME_BYTES;
+		e = add_entry(merger, apply, entry);
 	}
 	return e;
 }
@@ -207,6 +226,44 @@ static enum err take(struct divergence_write *merger, struct apply *apply,
 	return e ? e : note_lost(merger, apply, change->key, &merged, false);
 }
 
+/* The journal has no entry for a removal, so it reports the object as one that may be old. */
+static enum err note_removal(struct divergence_write *merger, struct apply *apply, struct bytes key)
+{
+	const struct actor writer = {site_of(!merger->here), 1};
+	const struct journal_entry entry = {
+		.key = key,
+		.by = {writer, REV_MAIN_MAX},
+		.id.part = PART_TYPE,
+		.sibling.dot = {writer, apply_revision(apply)},
+	};
+
+	assert(journal_entry_is_resent(&entry));
+	return add_entry(merger, apply, entry);
+}
+
+static enum err list(struct divergence_write *merger, struct apply *apply,
+		     const struct divergence_write_change *change, struct arena *arena)
+{
+	struct three_way_merged merged = {0};
+	struct apply_row row;
+	struct shown here;
+	enum err e = apply_get_or_lost(apply, change->key, &row);
+
+	if (e)
+		return e;
+	here = (struct shown){.present = row.live && !row.is_lost, .value = row.kv.value};
+	if (shown_equal(change->there, change->before) || shown_equal(change->there, here))
+		return ERR_OK;
+	if (change->there.present)
+		e = three_way_replaced(change->there.value, here, arena, &merged);
+	if (e)
+		return e;
+	for (size_t i = 0; i < merged.lost_count; i++)
+		merged.lost[i].is_there = true;
+	return merged.lost_count ? note_lost(merger, apply, change->key, &merged, false)
+				 : note_removal(merger, apply, change->key);
+}
+
 enum err divergence_write_merge(struct divergence_write *merger, struct apply *apply,
 				const struct divergence_write_change *change)
 {
@@ -214,7 +271,7 @@ enum err divergence_write_merge(struct divergence_write *merger, struct apply *a
 	enum err e;
 
 	arena_init(&arena, KEY_ARENA_BYTES);
-	e = take(merger, apply, change, &arena);
+	e = (change->is_kept ? list : take)(merger, apply, change, &arena);
 	arena_fini(&arena);
 	return e ? e : apply_next_revision(apply);
 }
@@ -226,9 +283,8 @@ static enum err decide(struct divergence_write *merger, struct pending_row *writ
 	const struct apply_row *row = &writing->row;
 	const struct shown shown = {.present = true, .value = writing->kv.value};
 	struct three_way_merged merged = {0};
-	enum err e =
-		row->live ? three_way_replaced(row->kv.value, shown.value, writing->arena, &merged)
-			  : ERR_OK;
+	enum err e = row->live ? three_way_replaced(row->kv.value, shown, writing->arena, &merged)
+			       : ERR_OK;
 
 	if (!e)
 		e = apply_note(writing->apply, writing->kv.key);

@@ -37,6 +37,9 @@ struct divergence_write_change {
 	/* The dots of the other member's writes during the split, as an encoded vector, or
 	 * empty. */
 	struct bytes there_writes;
+	/* The common ancestor is unknown, so the change only goes to the journal.  If `before`
+	 * equals `there`, it is there already. */
+	bool is_kept;
 };
 
 /* Merges one change.  Each key gets its own revision. */

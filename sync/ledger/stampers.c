@@ -82,6 +82,13 @@ struct store_stamp stampers_hook(struct stampers *stampers)
 				    .is_spent = row_meta_is_spent};
 }
 
+struct stamper *stampers_find(const struct store_stamp *hook, struct bytes key)
+{
+	struct stamper *stamper = hook->stamp == stamp ? stamper_of(hook->context, key) : NULL;
+
+	return stamper && space_holds(&stamper->space, key) ? stamper : NULL;
+}
+
 /* --- coming and going ------------------------------------------------------------------------- */
 
 /* As find(), of the space's first key. */

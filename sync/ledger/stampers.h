@@ -24,6 +24,9 @@ struct stampers;
 enum err stampers_new(struct stampers **ret_stampers);
 void stampers_free(struct stampers *stampers);
 struct store_stamp stampers_hook(struct stampers *stampers);
+/* On the writer: the stamper whose space holds the key, whatever its rule is.  NULL if there is
+ * none, or if the hook is not from stampers_hook(). */
+struct stamper *stampers_find(const struct store_stamp *hook, struct bytes key);
 
 /* On the writer.  BUSY where its space overlaps another's, or SPACES_MAX are there.  One may have
  * no prefix.  It takes the place of one of the very same space that its engine has left. */

@@ -136,12 +136,12 @@ static enum err find_lost(struct three_way_state *merging, struct three_way_merg
 	return ERR_OK;
 }
 
-enum err three_way_replaced(struct bytes old, struct bytes next, struct arena *arena,
+enum err three_way_replaced(struct bytes old, struct shown next, struct arena *arena,
 			    struct three_way_merged *ret_merged)
 {
 	struct three_way_state merging = {.arena = arena,
 					  .shown[HERE] = {.present = true, .value = old}};
-	struct three_way_merged merged = {.shown = {.present = true, .value = next}};
+	struct three_way_merged merged = {.shown = next};
 	enum err e = object_split(old, arena, &merging.objects[HERE]);
 
 	if (!e)

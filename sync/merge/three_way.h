@@ -38,8 +38,8 @@ struct three_way_merged {
 	size_t lost_count;
 };
 
-/* Lists as lost the fields of `old` that `next` lacks.  Both objects must exist. */
-enum err three_way_replaced(struct bytes old, struct bytes next, struct arena *arena,
+/* Lists as lost the fields of `old` that `next` lacks. */
+enum err three_way_replaced(struct bytes old, struct shown next, struct arena *arena,
 			    struct three_way_merged *ret_merged);
 
 /* Adds to the common ancestor the fields of `here` that the other server wrote itself, so that they

@@ -302,6 +302,7 @@ enum err divergence_merge_merge(void *context, struct apply *apply,
 		.there_meta = change->after_meta,
 		.there_writes = change->sync_writes,
 		.lease = change->lease,
+		.is_kept = change->is_kept,
 	};
 	enum err e = merge->reader ? ERR_OK : prepare_merging(program);
 

@@ -18,6 +18,7 @@
 #include "shim/pair/forward/pair_member.h"
 #include "shim/pair/pair.h"
 #include "shim/pair/repair/offline.h"
+#include "shim/store/files/data_files.h"
 #include "sync/enrol/bundle_base.h"
 
 #include <errno.h>
@@ -300,6 +301,7 @@ void paired_choose_store(struct program *program)
 
 bool paired_open(struct program *program)
 {
+	const struct data_roles roles = data_roles_of(program->config.data_dir);
 	struct pair_hooks hooks = {
 		.on_change = on_change,
 		.on_role = on_role,
@@ -314,6 +316,8 @@ bool paired_open(struct program *program)
 		.sync_writes_read = sync_writes_read,
 		.sync_position_read = sync_position_read,
 		.sync_position_is_reached = program->sync ? sync_position_is_reached : NULL,
+		.sync_acknowledged_read =
+			roles.is_site && !roles.is_hub ? sync_acknowledged_read : NULL,
 		.ask_hub = hub_witness_ask,
 		.hub_connections = count_connections,
 		.is_metered = program->config.sync_metered,

@@ -426,7 +426,9 @@ static void add_kept_files(const struct condition_listing *list)
 	name_files(list->view, KEPT_DIVERGED, files, sizeof(files));
 	if (list->status->incidents & INCIDENT_DATA_KEPT)
 		add(list, CONDITION_DIVERGED,
-		    READ_KEPT_FILE " Copy the keys that you need to the pair." THEN_ACKNOWLEDGE,
+		    "Restore the writes that you need from `kedge conflicts list`, or copy them "
+		    "from"
+		    " the file. " READ_KEPT_FILE THEN_ACKNOWLEDGE,
 		    "The histories of the members diverged. Acknowledged writes that the pair does"
 		    " not serve were saved to %s.",
 		    files);

@@ -3,6 +3,8 @@
 
 #include "sync/ledger/clock.h"
 #include "sync/ledger/identity.h"
+#include "sync/ledger/peer_record.h"
+#include "sync/ledger/records.h"
 #include "sync/limits.h"
 
 #include <sys/param.h>
@@ -103,4 +105,23 @@ enum err sync_writes_read(struct store_reader *reader, int64_t after, int64_t la
 		e = encode(&writes, arena, ret_writes);
 	vector_fini(&writes);
 	return e;
+}
+
+static bool note_acknowledged(void *context, struct bytes name, struct bytes value)
+{
+	int64_t *revision = context;
+	struct peer_record peer;
+
+	(void)name;
+	if (peer_record_decode(value, &peer))
+		*revision = MAX(*revision, peer.acked[GROUP_CORE]);
+	return true;
+}
+
+enum err sync_acknowledged_read(struct store_reader *reader, int64_t *ret_revision)
+{
+	struct space_reader records = {.space = &whole_store, .store = reader};
+
+	*ret_revision = 0;
+	return records_scan(&records, RECORD_PEERS, note_acknowledged, ret_revision);
 }

@@ -16,5 +16,7 @@ enum err sync_position_is_reached(struct store_reader *reader, struct bytes posi
 /* The result is an encoded vector of dots.  It is also empty on a server that is not a site. */
 enum err sync_writes_read(struct store_reader *reader, int64_t after, int64_t last,
 			  struct arena *arena, struct bytes *ret_writes);
+/* Only for a site that is no hub, because a twin has its own peer. */
+enum err sync_acknowledged_read(struct store_reader *reader, int64_t *ret_revision);
 
 #endif

@@ -194,7 +194,8 @@ static enum err check_step(struct divergence_apply *receiver)
 	int64_t bytes = 0;
 	enum err e = ERR_OK;
 
-	if (receiver->step == MERGE_STAGE && receiver->batch->n_changes)
+	if (receiver->step == MERGE_STAGE &&
+	    (receiver->batch->n_changes || receiver->batch->n_kept))
 		bytes = (int64_t)kedge__stream__pair_merge_batch__get_packed_size(receiver->batch);
 	if (receiver->step == MERGE_REVEAL)
 		e = divergence_stage_bytes(reader, &bytes);

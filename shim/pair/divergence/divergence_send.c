@@ -39,9 +39,10 @@ static bool must_send(const struct divergence_send *sender)
 	if (!election->connected || !election->other.merges ||
 	    election->other.role != PAIR_DEGRADED || sender->core->is_jumping)
 		return false;
-	return is_demoted(election)
-		       ? !sender->is_sent
-		       : election_yields(election) && election->facts.fork && !election->is_sent;
+	if (is_demoted(election)) /* The comparison shows which writes are kept. */
+		return !sender->is_sent &&
+		       (!election->other.has_lineage || election->comparison.is_known);
+	return election_yields(election) && election->facts.fork && !election->is_sent;
 }
 
 static void end_batch(struct divergence_send *sender)
@@ -74,15 +75,23 @@ static bool is_last(const struct divergence_send *sender)
 	return sender->is_final && !sender->cursor.size;
 }
 
+/* A final pass reads the kept writes and the journal before the divergence log. */
 static enum err read_next(struct divergence_send *sender)
 {
 	struct divergence_cursor *cursor = &sender->cursor;
+	const struct kept_range kept = sender->kept;
 	enum err e = ERR_OK;
 
+	if (kept.last && (!cursor->size || kept_writes_are_under_way(cursor)))
+		e = kept_writes_read(sender->core, sender->reader, kept, cursor,
+				     DIVERGENCE_BATCH_BYTES, &sender->arena, &sender->batch);
+	if (e || kept_writes_are_under_way(cursor))
+		return e;
 	if (sender->is_final && (!cursor->size || journal_copy_is_under_way(cursor)))
-		e = journal_copy_read(sender->reader, cursor, DIVERGENCE_BATCH_BYTES,
-				      &sender->arena, &sender->batch);
-	if (e || journal_copy_is_under_way(cursor))
+		e = journal_copy_read(sender->reader, kept.last ? kept.after + 1 : cursor->since,
+				      cursor, DIVERGENCE_BATCH_BYTES, &sender->arena,
+				      &sender->batch);
+	if (e || journal_copy_is_under_way(cursor) || !cursor->since)
 		return e;
 	return divergence_log_read(sender->reader, cursor, DIVERGENCE_BATCH_BYTES, &sender->arena,
 				   &sender->changes);
@@ -102,9 +111,11 @@ static void read_changes(struct loop_job *job)
 	if (!sender->e)
 		sender->e = store_state_get(sender->reader, TERMS_NAME, &sender->arena, &found,
 					    &sender->terms);
-	if (!sender->e && sender->cursor.since && !(sender->is_final && has_mistake(HALF_TOLD)))
+	if (!sender->e && (sender->cursor.since || sender->kept.last) &&
+	    !(sender->is_final && has_mistake(HALF_TOLD)))
 		sender->e = read_next(sender);
-	if (!sender->e && is_last(sender) && hooks->sync_position_read)
+	/* Writes that are only listed need not wait for sync. */
+	if (!sender->e && is_last(sender) && sender->cursor.since && hooks->sync_position_read)
 		sender->e = hooks->sync_position_read(sender->reader, &sender->arena, &position);
 	if (!sender->e && is_last(sender) && hooks->sync_writes_read)
 		sender->e = hooks->sync_writes_read(sender->reader, sender->cursor.since,
@@ -216,7 +227,9 @@ static void handle_answer(struct divergence_send *sender, uint64_t session,
 	if (answer->err) {
 		try_again(sender);
 	} else if (is_last(sender)) {
-		log_info("pair: the other member has merged this member's split-brain writes");
+		if (sender->cursor.since)
+			log_info("pair: the other member has merged this member's split-brain "
+				 "writes");
 		end_batch(sender);
 		sender->is_sent = true;
 		core_decide(sender->core);
@@ -304,6 +317,9 @@ void divergence_send_continue(struct divergence_send *sender)
 	sender->session = transport_session(sender->core->transport);
 	sender->is_final = is_demoted(&sender->core->election);
 	sender->cursor.since = sender->core->election.facts.fork;
+	if (sender->begins_pass)
+		sender->kept =
+			sender->is_final ? kept_writes_range(sender->core) : (struct kept_range){0};
 	sender->stage = SEND_READING;
 	arena_init(&sender->arena, SIZE_MAX);
 	sender->reading.work = read_changes;

@@ -15,13 +15,15 @@
  * interrupted merge continues where it stopped.
  *
  * A sender without a divergence log saves its database to a file instead (demote.h).  That happens
- * if it led with a vote, or if either member ran an older release.
+ * if it led with a vote, if its database was put back, or if either member ran an older release.
+ * It first sends the writes of that database, which the receiver only lists (kept_writes.h).
  *
  * Threads: the pair's loop; the changes are read in a job.  Internal to shim/pair. */
 #ifndef SHIM_PAIR_DIVERGENCE_DIVERGENCE_SEND_H
 #define SHIM_PAIR_DIVERGENCE_DIVERGENCE_SEND_H
 
 #include "shim/pair/divergence/divergence_apply.h"
+#include "shim/pair/divergence/kept_writes.h"
 
 struct divergence_send {
 	struct pair_core *core;
@@ -37,6 +39,7 @@ struct divergence_send {
 	uint64_t number;	 /* of the batch; never reused */
 	uint64_t noted;		 /* the number of the newest batch that was settled locally */
 	struct divergence_cursor cursor;
+	struct kept_range kept;
 	struct store_reader *reader;
 	struct loop_job reading;
 	struct arena arena; /* holds the batch */

@@ -17,6 +17,7 @@
 #define ALL "pair/merge"
 #define STAGED ALL "/staged"
 #define DONE ALL "/done"
+#define KEPT "-kept" /* Release 0.7.0 does not reveal these records, and would serve them. */
 #define STAGED_BYTES_FIELD 15 /* of PairMergeBatch */
 #define CLEAN_RECORDS 1000
 #define CHANGE_EXTRA_BYTES 256 /* what a row and its event need besides the key and the value */
@@ -49,6 +50,13 @@ static enum err get_change(struct apply *apply, struct bytes name,
 	*ret_change =
 		found ? kedge__stream__pair_change__unpack(NULL, value.size, value.data) : NULL;
 	return found && !*ret_change ? fault(ERR_DAMAGED, UNREADABLE) : e;
+}
+
+static struct bytes done_name_of(const Kedge__Stream__PairChange *change,
+				 uint8_t room[DIVERGENCE_NAME_BYTES])
+{
+	return change_record_name(change->is_kept ? DONE KEPT "/" : DONE "/", bytes_in(change->key),
+				  room);
 }
 
 static int64_t size_of(const Kedge__Stream__PairChange *change)
@@ -101,8 +109,9 @@ static enum err stage_change(struct apply *apply, const struct received_batch *r
 			     Kedge__Stream__PairChange change, int64_t *staged_bytes)
 {
 	uint8_t rooms[2][DIVERGENCE_NAME_BYTES];
-	struct bytes name = change_record_name(STAGED "/", bytes_in(change.key), rooms[0]);
-	struct bytes done_name = change_record_name(DONE "/", bytes_in(change.key), rooms[1]);
+	struct bytes name = change_record_name(change.is_kept ? STAGED KEPT "/" : STAGED "/",
+					       bytes_in(change.key), rooms[0]);
+	struct bytes done_name = done_name_of(&change, rooms[1]);
 	Kedge__Stream__PairChange *staged, *done = NULL;
 	struct arena arena;
 	enum err e = get_change(apply, name, &staged);
@@ -119,7 +128,7 @@ static enum err stage_change(struct apply *apply, const struct received_batch *r
 	} else if (done) {
 		common_base_follow(done, &change);
 		e = apply_delete_state(apply, done_name);
-	} else if (!e) {
+	} else if (!e && !change.is_kept) {
 		e = common_base_find(received, apply, &arena, &change);
 	}
 	change.late = NULL;
@@ -151,6 +160,8 @@ static enum err stage_batch(struct apply *apply, struct received_batch *received
 		e = common_base_init(received, apply);
 	for (size_t i = 0; i < batch->n_changes && !e; i++)
 		e = stage_change(apply, received, *batch->changes[i], &header->staged_bytes);
+	for (size_t i = 0; i < batch->n_kept && !e; i++)
+		e = stage_change(apply, received, *batch->kept[i], &header->staged_bytes);
 	common_base_fini(received);
 	if (!e)
 		e = journal_copy_write(apply, batch);
@@ -164,6 +175,9 @@ static bool is_valid(const Kedge__Stream__PairMergeBatch *batch)
 {
 	for (size_t i = 0; i < batch->n_changes; i++)
 		if (!batch->changes[i]->key.len)
+			return false;
+	for (size_t i = 0; i < batch->n_kept; i++)
+		if (!batch->kept[i]->key.len || !batch->kept[i]->is_kept)
 			return false;
 	return batch->head <= REV_MAIN_MAX;
 }
@@ -213,6 +227,7 @@ static enum err merge_change(const struct reveal_commit *commit, Kedge__Stream__
 		.before_meta = bytes_in(change->before_meta),
 		.after_meta = bytes_in(change->after_meta),
 		.sync_writes = bytes_in(batch.sync_writes),
+		.is_kept = change->is_kept,
 	};
 	struct ended_leases ended = {0};
 	bool is_ignored = false;
@@ -222,10 +237,12 @@ static enum err merge_change(const struct reveal_commit *commit, Kedge__Stream__
 	batch.n_changes = 1;
 	if (change->lease && !apply_has_lease(commit->apply, change->lease))
 		e = lease_merge_begin(commit->apply, &batch, &ended);
-	if (!e)
+	if (!e && !change->is_kept)
 		e = lease_merge_judge(commit->apply, &batch, change, &taken, &is_ignored);
 	if (!e && !is_ignored)
 		e = hooks->merge(hooks->context, commit->apply, &taken);
+	if (!e && change->is_kept) /* The journal's entries of a key need their own revision. */
+		e = take_revision(commit->apply);
 	e = lease_merge_end(commit->apply, &ended, e);
 	return e ? e : apply_next_revision(commit->apply);
 }
@@ -236,16 +253,14 @@ static enum err reveal_change(struct reveal_commit *commit, struct bytes name,
 {
 	uint8_t room[DIVERGENCE_NAME_BYTES];
 	struct apply_row here;
-	enum err e = apply_get(commit->apply, bytes_in(change->key), &here);
+	enum err e = apply_get_or_lost(commit->apply, bytes_in(change->key), &here);
 
 	if (e)
 		return e;
 	commit->bytes += MAX((size_t)size_of(change), here.kv.value.size + here.meta.size);
 	e = merge_change(commit, change);
 	if (!e && change->is_final)
-		e = change_record_put(commit->apply,
-				      change_record_name(DONE "/", bytes_in(change->key), room),
-				      &change->base);
+		e = change_record_put(commit->apply, done_name_of(change, room), &change->base);
 	return e ? e : apply_delete_state(commit->apply, name);
 }
 
@@ -270,7 +285,7 @@ static enum err reveal_some(struct reveal_commit *commit)
 	enum err e = store_reader_new(commit->core->store, &reader);
 
 	if (!e)
-		e = store_state_scan(reader, BYTES_LITERAL(STAGED "/"), BYTES_LITERAL(STAGED "0"),
+		e = store_state_scan(reader, BYTES_LITERAL(STAGED KEPT), BYTES_LITERAL(STAGED "0"),
 				     visit_staged, commit);
 	store_reader_free(reader);
 	if (!e)

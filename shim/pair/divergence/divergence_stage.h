@@ -6,6 +6,8 @@
  *     pair/merge/staged/KEY   a change, from the base that both members share to its newest state
  *     pair/merge/done/KEY     a merged change that the sender may send again
  *
+ * The records of kept writes (kept_writes.h) have "-kept" before the last slash.
+ *
  * A sender that has stopped serving cannot record that its changes have arrived, so it repeats them
  * if an answer is lost.  The state in the `done` record is then the base.
  *

@@ -173,6 +173,7 @@ static enum err merge(void *context, struct apply *apply, const struct pair_chan
 		.before = {.present = change->was, .value = change->before},
 		.there = {.present = change->is, .value = change->after},
 		.lease = change->lease,
+		.is_kept = change->is_kept,
 	};
 
 	if (!reunion.rules) {
@@ -184,8 +185,9 @@ static enum err merge(void *context, struct apply *apply, const struct pair_chan
 	reunion.here = member->number;
 	boxes_count(member->world, BOXES_MERGED);
 	after = change->is ? write_number_of(change->after) : 0;
-	if (after && (!change->was || write_number_of(change->before) != after) &&
-	    member->has[after] && !member->world->was_restored)
+	if (after && !change->is_kept &&
+	    (!change->was || write_number_of(change->before) != after) && member->has[after] &&
+	    !member->world->was_restored)
 		boxes_fail(member->world, "P7", "write %u is taken in twice", after);
 	/* Crashes now and then, so that some answers are lost. */
 	if (member->world->step < member->world->plan->count && chance_one_in(&member->chance, 4))

@@ -72,7 +72,9 @@ class Side:
         return found
 
     def conflict(self, name):
-        return self.main.command("conflicts", "show", f"configmaps/shop/{name}", "--full", *self.selection).stdout
+        """In a pair, only the leader answers."""
+        return "".join(member.command("conflicts", "show", f"configmaps/shop/{name}", "--full", *self.selection).stdout
+                       for member in self.members)
 
     def has_compared(self):
         return any(peer["state"] == "even" for member in self.members for peer in status(member).get("peers", []))
@@ -275,14 +277,9 @@ def files(outage):
 
 
 def apart(outage):
-    """Files at one member look like its rollback. The pair keeps its own history, and reports the saved database."""
-    victim = outage.victim
-    put_files(victim, outage.directory / "files")
-    victim.start()
-    eventually("the pair reports the database", lambda: victim.main.kept_files() and victim.main.incidents())
-    saved = victim.main.kept_files()[-1]
-    victim.stop()
-    put_back(victim, saved)
+    """Only one member of a pair gets the files. The pair keeps its own history, and lists their writes."""
+    outage.kept.update({name: outage.served.pop(name) for name in ("created", "edited", "labelled", "last")})
+    put_files(outage.victim, outage.directory / "files")
 
 
 def damaged(outage):
@@ -361,7 +358,8 @@ ALL += [f"returns:pair:{loss}:{how}" for loss in PAIR_LOSSES for how in (*RETURN
 ALL += [f"returns:{where}:{case}" for where in ("site", "hub")
         for case in ("older:former", "older:former_snapshot", "lost_values:donor", "rows:damaged")]
 QUICK = ["returns:" + case for case in """site:wal_only:files site:rows:snapshot site:twice:files site:lost_values:donor
-site:unmarked:snapshot site:given_up:earlier hub:rows:files hub:lost_values:snapshot pair:rows:snapshot""".split()]
+site:unmarked:snapshot site:given_up:earlier hub:rows:files hub:lost_values:snapshot pair:rows:snapshot
+pair:missing:apart""".split()]
 
 if __name__ == "__main__":
     sys.exit(run_all(globals(), ALL if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK))

@@ -213,7 +213,9 @@ static void test_what_a_decision_replaces_is_told(void **state)
 	(void)state;
 	arena_init(&arena, MIB);
 	assert_int_equal(
-		three_way_replaced(bytes_of_string(old), bytes_of_string(next), &arena, &merged),
+		three_way_replaced(bytes_of_string(old),
+				   (struct shown){.present = true, .value = bytes_of_string(next)},
+				   &arena, &merged),
 		ERR_OK);
 	assert_int_equal(merged.lost_count, 1);
 	assert_false(merged.lost[0].is_there);
