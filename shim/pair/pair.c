@@ -250,6 +250,7 @@ enum err pair_link(struct ha_pair *pair, struct store *store, char problem[PAIR_
 	if (pair->core.is_suspended)
 		election_suspend(&pair->core.election);
 	core_update_divergence_log(&pair->core);
+	core_publish_status(&pair->core);
 	return ERR_OK;
 }
 

@@ -242,6 +242,30 @@ bool etcd_snapshot_forgets(const struct etcd_snapshot *snapshot)
 	return snapshot->rows.is_changed && snapshot->rows.numbers.head;
 }
 
+struct state_scan {
+	state_visit_fn *fn;
+	void *context;
+};
+
+static enum err visit_state(void *context, struct bytes key, struct bytes value, char *problem)
+{
+	const struct state_scan *scan = context;
+	struct bytes name, record;
+
+	(void)key;
+	(void)problem;
+	if (extra_record_read(value, &name, &record))
+		scan->fn(scan->context, name, record);
+	return ERR_OK;
+}
+
+enum err etcd_snapshot_scan_state(struct etcd_snapshot *snapshot, state_visit_fn *fn, void *context,
+				  char problem[STORE_PROBLEM_BYTES])
+{
+	return bolt_scan(snapshot->bolt, EXTRA_STATE_BUCKET, visit_state,
+			 &(struct state_scan){fn, context}, problem);
+}
+
 void etcd_snapshot_remark(const struct etcd_snapshot *snapshot, char problem[STORE_PROBLEM_BYTES])
 {
 	const char *path = bolt_path(snapshot->bolt);

@@ -7,7 +7,7 @@
 #define SHIM_SNAPSHOT_ETCD_SNAPSHOT_H
 
 #include "shim/store/db/conn.h"
-#include "shim/store/store.h"
+#include "shim/store/sync.h"
 
 struct etcd_snapshot;
 
@@ -26,6 +26,9 @@ int64_t etcd_snapshot_compacted(const struct etcd_snapshot *snapshot);
 bool etcd_snapshot_forgets(const struct etcd_snapshot *snapshot);
 /* Writes a notice to `problem` if a restore discards anything. */
 void etcd_snapshot_remark(const struct etcd_snapshot *snapshot, char problem[STORE_PROBLEM_BYTES]);
+/* Calls fn for each state record, and ignores its result. */
+enum err etcd_snapshot_scan_state(struct etcd_snapshot *snapshot, state_visit_fn *fn, void *context,
+				  char problem[STORE_PROBLEM_BYTES]);
 
 /* Copies the leases, the state records and the rows.  Without with_history, it copies only the rows
  * that a read at the newest revision needs. */

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """restore.py KEDGE [SCENARIO...] : restores and imports in place, and servers that have lost their identity."""
+import base64
 import itertools
 import json
 import pathlib
@@ -10,7 +11,7 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import Skipped, eventually, require  # noqa: E402
-from machines import (PREFIX, TWIN, Etcd, Member, becomes_healthy, encode, hub_and_site, run_all,  # noqa: E402
+from machines import (HTTP, PREFIX, TWIN, Etcd, Member, becomes_healthy, encode, hub_and_site, run_all,  # noqa: E402
                       single, start_hub, status, values)
 
 CONTROLLER_KEY = "/registry/serviceaccounts/kube-system/default"
@@ -258,6 +259,77 @@ def pair_before_the_join(site):
         refuses_restore(member, snapshot, TOO_OLD, STOPPED)
 
 
+def member_before_the_join(site, how):
+    """A member must not lead with such a database, but may replace it with its peer's."""
+    hub = start_hub(site)
+    a, b = site.create()
+    a.put(PREFIX + "deleted", configmap("deleted"))
+    by_hand = Member(site, "by-hand")
+    by_hand.must("snapshot", "restore", save(a))
+    site.stop()
+    if how != "restored":
+        shutil.copy(a.directory / "kedge.db", by_hand.directory)
+    hub.invite(a)
+    site.start()
+    replicate(a, hub, "old")
+    a.call("kv/deleterange", key=encode(PREFIX + "deleted"))
+    replicate(a, hub, "new")
+    eventually("both members are the site", (b.directory / "sync/hub.seen").exists)
+    site.lead(a)
+    site.stop()
+    members = [a, b] if how == "both" else [a]
+    for member in members:
+        member.delete_database()
+        shutil.copy(by_hand.directory / "kedge.db", member.directory)
+        member.start()
+    if how == "promoted":
+        a.becomes("waits")
+        refuses(a, TOO_OLD, "pair", "promote", "--force")
+        b.start()
+    else:
+        eventually("the member refuses the database", lambda: not all(member.is_running() for member in members))
+        require("and says why", TOO_OLD in a.log.read_text() + b.log.read_text())
+        site.crash()
+        for member in members:
+            member.delete_database()
+        site.start()
+    replicate(site.in_sync()[0], hub, "newer")
+    require("the object stays deleted", values(hub, TWIN + PREFIX).keys() == {"old", "new", "newer"})
+
+
+def save_in_etcd_format(member, path):
+    with HTTP.open(f"http://{member.address}/v3/maintenance/snapshot", b"{}", 10) as stream:
+        path.write_bytes(b"".join(base64.b64decode(json.loads(line)["result"]["blob"]) for line in stream))
+
+
+def repair_before_the_join(site, watermark):
+    hub, shop = start_hub(site), single(site)
+    shop.put(PREFIX + "deleted", configmap("deleted"))
+    before, after = site.directory / "before", site.directory / "after"
+    save_in_etcd_format(shop, before)
+    shop.stop()
+    hub.invite(shop)
+    shop.start()
+    replicate(shop, hub, "old")
+    shop.call("kv/deleterange", key=encode(PREFIX + "deleted"))
+    replicate(shop, hub, "new")
+    save_in_etcd_format(shop, after)
+    for member in hub, shop:
+        member.call("kv/compaction", revision=member.revision(), physical=True)
+    shop.stop()
+    database = shop.directory / "kedge.db"
+    database.write_bytes(bytes(database.stat().st_size))
+    if watermark == "missing":
+        (shop.directory / "sync/witness").unlink()
+        refuses(shop, "no record of this site's sync", "repair", "--from", before, "--accept-loss")
+    shop.must("repair", "--from", after if watermark == "missing" else before, "--accept-loss")
+    shop.start()
+    eventually("the site recovers", lambda: PREFIX + "new" in shop.keys())
+    replicate(shop, hub, "newer")
+    require("the object stays deleted",
+            values(shop, PREFIX).keys() == values(hub, TWIN + PREFIX).keys() == {"old", "new", "newer"})
+
+
 def replacement_before_the_join(site):
     """The new machine has never connected, but the twin has the history of the site."""
     hub, shop = hub_and_site(site)
@@ -482,6 +554,8 @@ if __name__ == "__main__":
     SCENARIOS = ["pair:first", "pair:second", "controllers", "server", "damaged:missing", "damaged:0",
                  "damaged:8192", "site_or_hub:site", "site_or_hub:hub", "foreign", "replaced_machine",
                  *(f"before_the_join:{how}" for how in ("restore", "by_hand", "anyway", "no_watermark")),
+                 *(f"member_before_the_join:{how}" for how in ("promoted", "restored", "both")),
+                 "repair_before_the_join:kept", "repair_before_the_join:missing",
                  "pair_before_the_join", "replacement_before_the_join",
                  "import_in_place", "hub_with_placement:--replace",
                  "hub_with_placement:--keep-history",

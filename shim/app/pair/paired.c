@@ -9,6 +9,7 @@
 #include "shim/app/pair/paired_report.h"
 #include "shim/app/pair/settings_load.h"
 #include "shim/app/pair/sync_position.h"
+#include "shim/app/runtime/origin.h"
 #include "shim/app/runtime/stop_signals.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
@@ -201,15 +202,19 @@ static bool on_role(void *context, enum pair_role role, uint64_t epoch, bool unf
 }
 
 /* With a watermark, both members would assign the same dots.  The promotion is stored when this
- * function returns, so the process ends here as it would in a crash. */
+ * function returns, so after a failure the process ends here as it would in a crash. */
 static void on_unfenced(void *context)
 {
 	struct program *program = context;
+	char problem[PROBLEM_BYTES] = "";
 
-	if (!program->sync || !sync_daemon_doubt(program->sync))
+	if (!program->sync ||
+	    (!origin_check_store(program->config.data_dir, program->store, problem) &&
+	     !sync_daemon_doubt(program->sync)))
 		return;
 	/* The log's thread would not have time to write this. */
-	plain_line(stderr, "kedge: cannot take over from the other member: %s", fault_last());
+	plain_line(stderr, "kedge: cannot take over from the other member: %s",
+		   problem[0] ? problem : fault_last());
 	_exit(EXIT_FAILED);
 }
 
@@ -353,6 +358,20 @@ bool paired_open(struct program *program)
 	if (e && !program->problem[0])
 		snprintf(program->problem, sizeof(program->problem), "%s", err_text(e));
 	return !e;
+}
+
+/* A member with a restored database leads without a promotion, so on_unfenced() does not check it. */
+enum err paired_link(struct program *program)
+{
+	enum err e = pair_link(program->pair, program->store, program->problem);
+	struct pair_status status;
+
+	if (e || !program->pair)
+		return e;
+	pair_get_status(program->pair, &status);
+	return status.facts.chosen ? origin_check_store(program->config.data_dir, program->store,
+							program->problem)
+				   : ERR_OK;
 }
 
 /* --- status and metrics ----------------------------------------------------------------------- */

@@ -15,6 +15,8 @@ void paired_choose_store(struct program *program);
 /* Opens the pair.  Call it before the store is opened.  On false, program->problem has the
  * cause. */
 bool paired_open(struct program *program);
+/* Starts to listen for the peer.  Call it after the store is opened. */
+enum err paired_link(struct program *program);
 /* Returns the value for rpc_config.lead, which is zeroed if this server is in no pair. */
 struct lead_port paired_port(struct program *program);
 bool paired_may_pause(void *context); /* a hook of rpc_config; context is the program */

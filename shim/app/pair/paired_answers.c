@@ -5,6 +5,7 @@
 #include "shim/app/pair/paired.h"
 #include "shim/app/pair/paired_conditions.h"
 #include "shim/app/pair/paired_report.h"
+#include "shim/app/runtime/origin.h"
 #include "shim/base/exit.h"
 #include "shim/base/list.h"
 #include "shim/pair/pair.h"
@@ -191,7 +192,12 @@ void paired_answer_switchover(struct program *program, const struct control_requ
 void paired_answer_promote(struct program *program, const struct control_request *request)
 {
 	bool is_forced = request->is_forced || !strcmp(request->type->name, "pair go-on");
+	char problem[PROBLEM_BYTES];
 
+	if (origin_check_store(program->config.data_dir, program->store, problem)) {
+		answer_error(&request->to, EXIT_FAILED, problem);
+		return;
+	}
 	ask_pair(program, &request->to,
 		 &(struct pair_request){.intent = INTENT_PROMOTE,
 					.needs_sync = !is_forced,

@@ -111,6 +111,18 @@ static void read_file(const char *path, struct database_origin *origin)
 	conn_close(&conn);
 }
 
+static enum err read_etcd_snapshot(const char *path, struct database_origin *origin)
+{
+	char problem[STORE_PROBLEM_BYTES];
+	struct etcd_snapshot *snapshot = NULL;
+	enum err e = etcd_snapshot_open(path, &snapshot, problem);
+
+	if (!e)
+		e = etcd_snapshot_scan_state(snapshot, note_record, origin, problem);
+	etcd_snapshot_close(snapshot);
+	return e;
+}
+
 /* A hub has many records, so a server that has its sync identity reads only those of the pair. */
 static enum err read_store(struct store *store, bool only_pair, struct database_origin *origin)
 {
@@ -241,24 +253,26 @@ bool origin_is_too_old_for_repair(const char *data_dir, const char *snapshot)
 	read_watermarks(data_dir, &own);
 	has_watermark = own.ids.size;
 	buffer_fini(&own.ids);
-	if (has_watermark || etcd_snapshot_is_one(snapshot))
+	if (has_watermark)
 		return false;
-	read_file(snapshot, &other);
+	if (!etcd_snapshot_is_one(snapshot))
+		read_file(snapshot, &other);
+	else if (read_etcd_snapshot(snapshot, &other))
+		return false; /* The repair reports why it cannot read the file. */
 	return !other.has_own_engine;
 }
 
-/* A member of a pair does not lead with a file that was put in place, but takes its peer's copy. */
 enum err origin_check_store(const char *data_dir, struct store *store, char problem[PROBLEM_BYTES])
 {
 	struct database_origin origin = {.ids = BUFFER_INIT(0)};
 
-	if (!store_restored(store) || !has_reached_hub(data_dir) ||
-	    data_roles_of(data_dir).is_member)
+	if (!store_restored(store) || !has_reached_hub(data_dir))
 		return ERR_OK;
 	if (read_store(store, false, &origin) || origin.has_own_engine || origin.is_recovering)
 		return ERR_OK;
-	return problem_say(problem, ERR_MALFORMED,
-			   "cannot use the database: it " ORIGIN_LACKS_SYNC ". Restore a newer "
-			   "snapshot with --replace, or move " STORE_DB_NAME "* away to recover "
-			   "from the hub. To use this database anyway, run `kedge leave`");
+	return problem_say(
+		problem, ERR_MALFORMED,
+		"cannot use the database: it " ORIGIN_LACKS_SYNC ". Restore a newer "
+		"snapshot with --replace, or move " STORE_DB_NAME "* away to recover "
+		"from the peer or the hub. To use this database anyway, run `kedge leave`");
 }

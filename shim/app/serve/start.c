@@ -186,7 +186,7 @@ static bool open_store(struct program *program, const struct seen *before)
 	/* A pair raises an incident instead. */
 	if (!e && !program->pair && store_loss(program->store) && !seen_is_released(before))
 		loss_note_add(config.data_dir, store_loss(program->store));
-	if (!e)
+	if (!e && !program->pair)
 		e = origin_check_store(config.data_dir, program->store, program->problem);
 	if (!e) {
 		controller_restart_if_needed(config.data_dir, program->store, before);
@@ -199,7 +199,7 @@ static bool open_store(struct program *program, const struct seen *before)
 	if (!e && program->damaged_sync_file)
 		e = sync_stop_begin(program);
 	if (!e)
-		e = pair_link(program->pair, program->store, program->problem);
+		e = paired_link(program);
 	if (!e)
 		e = verifier_start(program->store, config.data_dir, &program->verifier);
 	program->open_error = e;
