@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """put_back.py KEDGE [SCENARIO...] : a pair lists the writes of a database that is put back at one member.
 
-tests/sync/hub/returns.py does the same for a site that has recovered from its hub. `old_member` needs kedge 0.7.0 in
-OLD_KEDGE.
+tests/sync/hub/returns.py does the same for a site that has recovered from its hub. `old_member` needs an earlier
+release in OLD_KEDGE.
 """
 import collections
 import json
