@@ -203,8 +203,8 @@ static void read_rows(struct verifier *verifier, int64_t now_ns)
 	if (!e)
 		e = replica_use_small_cache(reader);
 	while (!e && verifier->next_row != INT64_MAX && bytes < PAGE_SCAN_STEP_BYTES)
-		e = replica_rows(reader, &verifier->next_row, verifier->last_revision, true,
-				 count_bytes, &bytes);
+		e = replica_rows(reader, &verifier->next_row, verifier->last_revision, count_bytes,
+				 &bytes);
 	store_reader_free(reader);
 	verifier->is_check_wanted |= e != ERR_OK;
 	if (!e && verifier->next_row != INT64_MAX)

@@ -143,8 +143,14 @@ enum err replica_use_small_cache(struct store_reader *reader)
 	return conn_exec(&reader->conn, "PRAGMA cache_size=-64"); /* in KiB */
 }
 
-enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, bool with_values,
-		      replica_row_fn *fn, void *context)
+struct row_visitor {
+	replica_row_fn *fn;
+	void *context;
+	bool with_values;
+};
+
+static enum err visit_rows(struct store_reader *reader, int64_t *next, int64_t to,
+			   struct row_visitor visitor)
 {
 	struct conn *conn = &reader->conn;
 	sqlite3_stmt *stmt = conn_stmt(conn, STMT_ROW_SCAN);
@@ -162,17 +168,29 @@ enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, bo
 		e = conn_step(conn, stmt, &found);
 		if (e || !found)
 			break;
-		e = conn_row_read(conn, stmt, with_values, &row);
+		e = conn_row_read(conn, stmt, visitor.with_values, &row);
 		if (e)
 			break;
 		*next = row.rev + 1;
 		bytes += row.key.size + row.value.size + row.meta.size;
-		e = fn(context, &row);
+		e = visitor.fn(visitor.context, &row);
 	}
 	conn_done(conn, stmt);
 	if (!found)
 		*next = INT64_MAX;
 	return e;
+}
+
+enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, replica_row_fn *fn,
+		      void *context)
+{
+	return visit_rows(reader, next, to, (struct row_visitor){fn, context, true});
+}
+
+enum err replica_row_headers(struct store_reader *reader, int64_t *next, int64_t to,
+			     replica_row_fn *fn, void *context)
+{
+	return visit_rows(reader, next, to, (struct row_visitor){fn, context, false});
 }
 
 enum err replica_before_newest(struct store_reader *reader, int64_t *ret_revision)

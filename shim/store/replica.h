@@ -35,8 +35,11 @@ void replica_state_fini(struct replica_state *replica);
  * slice, *next is INT64_MAX.  The caller must pin the log with store_hold_open().  A row's bytes
  * are valid only during the callback. */
 typedef enum err replica_row_fn(void *context, const struct row *row);
-enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, bool with_values,
-		      replica_row_fn *fn, void *context);
+enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, replica_row_fn *fn,
+		      void *context);
+/* The same, but of each value only the size is known, so a placeholder causes no error. */
+enum err replica_row_headers(struct store_reader *reader, int64_t *next, int64_t to,
+			     replica_row_fn *fn, void *context);
 
 /* Returns the head before the newest group that allocated revisions.  The other member may lack
  * that group, unless it is already swept.  Call this before store_start(). */

@@ -360,7 +360,7 @@ bool paired_open(struct program *program)
 	return !e;
 }
 
-/* A member with a restored database leads without a promotion, so on_unfenced() does not check it. */
+/* A restored member leads without a promotion, so on_unfenced() does not check its database. */
 enum err paired_link(struct program *program)
 {
 	enum err e = pair_link(program->pair, program->store, program->problem);

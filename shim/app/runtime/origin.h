@@ -43,8 +43,8 @@ struct origin_comparison origin_compare(const char *data_dir, const char *other_
 /* Whether the rows that a repair takes from a snapshot would count as new writes of this site. */
 bool origin_is_too_old_for_repair(const char *data_dir, const char *snapshot);
 /* Refuses a database from before the join that was put into the directory of a site by hand.  Call
- * it before sync writes to the store.  A member of a pair calls it only before it would lead, because
- * it may take its peer's copy instead. */
+ * it before sync writes to the store.  A member of a pair calls it only before it would lead,
+ * because it may take its peer's copy instead. */
 enum err origin_check_store(const char *data_dir, struct store *store, char problem[PROBLEM_BYTES]);
 
 #endif

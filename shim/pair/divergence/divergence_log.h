@@ -62,6 +62,10 @@ struct divergence_log_changes {
 
 struct divergence_cursor {
 	int64_t since; /* identifies the split */
+	/* The revisions (after, last] are only listed (kept_writes.h).  Zeroed: none are. */
+	struct kept_range {
+		int64_t after, last;
+	} kept;
 	uint8_t name[DIVERGENCE_NAME_BYTES];
 	size_t size; /* 0: at the start of the log */
 };

@@ -8,6 +8,7 @@
 #include "shim/pair/divergence/change_record.h"
 #include "shim/pair/divergence/divergence_stage.h"
 #include "shim/pair/divergence/journal_copy.h"
+#include "shim/pair/divergence/kept_writes.h"
 #include "shim/pair/divergence/lease_merge.h"
 #include "shim/pair/mistakes.h"
 #include "shim/pair/replication/terms.h"
@@ -79,18 +80,16 @@ static bool is_last(const struct divergence_send *sender)
 static enum err read_next(struct divergence_send *sender)
 {
 	struct divergence_cursor *cursor = &sender->cursor;
-	const struct kept_range kept = sender->kept;
+	const struct kept_source source = {sender->core, sender->reader, DIVERGENCE_BATCH_BYTES};
 	enum err e = ERR_OK;
 
-	if (kept.last && (!cursor->size || kept_writes_are_under_way(cursor)))
-		e = kept_writes_read(sender->core, sender->reader, kept, cursor,
-				     DIVERGENCE_BATCH_BYTES, &sender->arena, &sender->batch);
+	if (cursor->kept.last && (!cursor->size || kept_writes_are_under_way(cursor)))
+		e = kept_writes_read(&source, cursor, &sender->arena, &sender->batch);
 	if (e || kept_writes_are_under_way(cursor))
 		return e;
 	if (sender->is_final && (!cursor->size || journal_copy_is_under_way(cursor)))
-		e = journal_copy_read(sender->reader, kept.last ? kept.after + 1 : cursor->since,
-				      cursor, DIVERGENCE_BATCH_BYTES, &sender->arena,
-				      &sender->batch);
+		e = journal_copy_read(sender->reader, cursor, DIVERGENCE_BATCH_BYTES,
+				      &sender->arena, &sender->batch);
 	if (e || journal_copy_is_under_way(cursor) || !cursor->since)
 		return e;
 	return divergence_log_read(sender->reader, cursor, DIVERGENCE_BATCH_BYTES, &sender->arena,
@@ -111,7 +110,7 @@ static void read_changes(struct loop_job *job)
 	if (!sender->e)
 		sender->e = store_state_get(sender->reader, TERMS_NAME, &sender->arena, &found,
 					    &sender->terms);
-	if (!sender->e && (sender->cursor.since || sender->kept.last) &&
+	if (!sender->e && (sender->cursor.since || sender->cursor.kept.last) &&
 	    !(sender->is_final && has_mistake(HALF_TOLD)))
 		sender->e = read_next(sender);
 	/* Writes that are only listed need not wait for sync. */
@@ -318,7 +317,7 @@ void divergence_send_continue(struct divergence_send *sender)
 	sender->is_final = is_demoted(&sender->core->election);
 	sender->cursor.since = sender->core->election.facts.fork;
 	if (sender->begins_pass)
-		sender->kept =
+		sender->cursor.kept =
 			sender->is_final ? kept_writes_range(sender->core) : (struct kept_range){0};
 	sender->stage = SEND_READING;
 	arena_init(&sender->arena, SIZE_MAX);

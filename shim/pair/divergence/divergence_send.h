@@ -23,7 +23,6 @@
 #define SHIM_PAIR_DIVERGENCE_DIVERGENCE_SEND_H
 
 #include "shim/pair/divergence/divergence_apply.h"
-#include "shim/pair/divergence/kept_writes.h"
 
 struct divergence_send {
 	struct pair_core *core;
@@ -39,7 +38,6 @@ struct divergence_send {
 	uint64_t number;	 /* of the batch; never reused */
 	uint64_t noted;		 /* the number of the newest batch that was settled locally */
 	struct divergence_cursor cursor;
-	struct kept_range kept;
 	struct store_reader *reader;
 	struct loop_job reading;
 	struct arena arena; /* holds the batch */

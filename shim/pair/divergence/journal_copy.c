@@ -54,12 +54,13 @@ static bool visit(void *context, struct bytes name, struct bytes value)
 	return true;
 }
 
-enum err journal_copy_read(struct store_reader *reader, int64_t first,
-			   struct divergence_cursor *cursor, size_t bytes_max, struct arena *arena,
+enum err journal_copy_read(struct store_reader *reader, struct divergence_cursor *cursor,
+			   size_t bytes_max, struct arena *arena,
 			   Kedge__Stream__PairMergeBatch *batch)
 {
 	struct journal_reading reading = {cursor, batch, arena, 0, bytes_max, ERR_OK};
-	uint64_t since = htobe64((uint64_t)first);
+	uint64_t since =
+		htobe64((uint64_t)(cursor->kept.last ? cursor->kept.after + 1 : cursor->since));
 	struct bytes from = bytes_of(cursor->name, cursor->size);
 	enum err e;
 

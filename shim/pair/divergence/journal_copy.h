@@ -13,10 +13,10 @@
 
 /* Whether the cursor is inside the journal, which is read before the divergence log. */
 bool journal_copy_is_under_way(const struct divergence_cursor *cursor);
-/* Adds about bytes_max of the entries from the revision `first` on to the batch, in the arena.  At
- * the end of the journal, the cursor moves to the start of the log. */
-enum err journal_copy_read(struct store_reader *reader, int64_t first,
-			   struct divergence_cursor *cursor, size_t bytes_max, struct arena *arena,
+/* Adds about bytes_max of entries to the batch, in the arena.  At the end of the journal, the
+ * cursor moves to the start of the log. */
+enum err journal_copy_read(struct store_reader *reader, struct divergence_cursor *cursor,
+			   size_t bytes_max, struct arena *arena,
 			   Kedge__Stream__PairMergeBatch *batch);
 enum err journal_copy_write(struct apply *apply, const Kedge__Stream__PairMergeBatch *batch);
 

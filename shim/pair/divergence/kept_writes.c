@@ -97,13 +97,13 @@ static enum err add(struct store_reader *reader, int64_t head, const struct writ
 }
 
 /* The rows include compacted ones, because a start compacts a database that was put back. */
-enum err kept_writes_read(const struct pair_core *core, struct store_reader *reader,
-			  struct kept_range range, struct divergence_cursor *cursor,
-			  size_t bytes_max, struct arena *arena,
-			  Kedge__Stream__PairMergeBatch *batch)
+enum err kept_writes_read(const struct kept_source *source, struct divergence_cursor *cursor,
+			  struct arena *arena, Kedge__Stream__PairMergeBatch *batch)
 {
-	struct row_scan scan = {.bytes_max = bytes_max, .arena = arena};
-	int64_t next = ROW_OF(range.after, REV_SUB_MAX) + 1;
+	const struct pair_core *core = source->core;
+	struct store_reader *reader = source->reader;
+	struct row_scan scan = {.bytes_max = source->bytes_max, .arena = arena};
+	int64_t next = ROW_OF(cursor->kept.after, REV_SUB_MAX) + 1;
 	enum err e = ERR_OK;
 
 	if (cursor->size)
@@ -114,7 +114,7 @@ enum err kept_writes_read(const struct pair_core *core, struct store_reader *rea
 	if (core->hooks.sync_acknowledged_read)
 		e = core->hooks.sync_acknowledged_read(reader, &scan.acknowledged);
 	while (!e && next != INT64_MAX)
-		e = replica_rows(reader, &next, range.last, false, note_row, &scan);
+		e = replica_row_headers(reader, &next, cursor->kept.last, note_row, &scan);
 	memcpy(cursor->name, PREFIX, PREFIX_BYTES);
 	memcpy(cursor->name + PREFIX_BYTES, &next, sizeof(next));
 	cursor->size = e ? PREFIX_BYTES + sizeof(next) : 0;

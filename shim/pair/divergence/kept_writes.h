@@ -13,9 +13,10 @@
 
 #include "shim/pair/core.h"
 
-/* The revisions (after, last].  Zeroed: there is nothing to list. */
-struct kept_range {
-	int64_t after, last;
+struct kept_source {
+	const struct pair_core *core;
+	struct store_reader *reader;
+	size_t bytes_max; /* of one batch */
 };
 
 /* The member must have stopped serving, and must have compared its lineage with the leader's. */
@@ -24,9 +25,7 @@ struct kept_range kept_writes_range(const struct pair_core *core);
 bool kept_writes_are_under_way(const struct divergence_cursor *cursor);
 /* Adds about bytes_max of writes to the batch, in the arena.  At their end, the cursor returns to
  * the start. */
-enum err kept_writes_read(const struct pair_core *core, struct store_reader *reader,
-			  struct kept_range range, struct divergence_cursor *cursor,
-			  size_t bytes_max, struct arena *arena,
-			  Kedge__Stream__PairMergeBatch *batch);
+enum err kept_writes_read(const struct kept_source *source, struct divergence_cursor *cursor,
+			  struct arena *arena, Kedge__Stream__PairMergeBatch *batch);
 
 #endif

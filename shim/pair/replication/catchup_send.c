@@ -358,8 +358,8 @@ static enum err send_all(struct catchup *catchup)
 	if (!e)
 		e = send_leases(catchup);
 	while (!e && next < INT64_MAX) {
-		e = replica_rows(catchup->reader, &next, catchup->moment.numbers.head, true,
-				 add_row, catchup);
+		e = replica_rows(catchup->reader, &next, catchup->moment.numbers.head, add_row,
+				 catchup);
 		if (!e)
 			e = send_full(catchup);
 	}

@@ -410,7 +410,7 @@ static bool read_in_many_ways(struct store_reader *reader)
 	is_good = !store_range(reader, &all, &arena, &result) && result.count == KEYS &&
 		  !store_range(reader, &one, &arena, &result) && !store_hash(reader, &hash) &&
 		  !store_state_get(reader, bytes_of_string("x"), &arena, &found, &value) &&
-		  !replica_rows(reader, &next, store_head(rig.store), true, ignore_row, NULL);
+		  !replica_rows(reader, &next, store_head(rig.store), ignore_row, NULL);
 	arena_fini(&arena);
 	return is_good && !reader->conn.is_inside;
 }
