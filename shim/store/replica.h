@@ -37,6 +37,9 @@ void replica_state_fini(struct replica_state *replica);
 typedef enum err replica_row_fn(void *context, const struct row *row);
 enum err replica_rows(struct store_reader *reader, int64_t *next, int64_t to, replica_row_fn *fn,
 		      void *context);
+/* The same, but of each value only the size is known, so a placeholder causes no error. */
+enum err replica_row_headers(struct store_reader *reader, int64_t *next, int64_t to,
+			     replica_row_fn *fn, void *context);
 
 /* Returns the head before the newest group that allocated revisions.  The other member may lack
  * that group, unless it is already swept.  Call this before store_start(). */

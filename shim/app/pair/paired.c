@@ -9,28 +9,22 @@
 #include "shim/app/pair/paired_report.h"
 #include "shim/app/pair/settings_load.h"
 #include "shim/app/pair/sync_position.h"
+#include "shim/app/runtime/origin.h"
 #include "shim/app/runtime/stop_signals.h"
 #include "shim/base/exit.h"
 #include "shim/base/log.h"
 #include "shim/base/plain.h"
-#include "shim/base/small_file.h"
 #include "shim/pair/forward/forward.h"
 #include "shim/pair/forward/pair_member.h"
 #include "shim/pair/pair.h"
 #include "shim/pair/repair/offline.h"
+#include "shim/store/files/data_files.h"
 #include "sync/enrol/bundle_base.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/auxv.h>
-#include <sys/prctl.h>
 #include <unistd.h>
-
-#define ARGUMENTS_BYTES_MAX (2 * 1024 * 1024) /* Linux's own bound */
-#define SELF "/proc/self/exe"
 
 /* --- which member serves clients -------------------------------------------------------------- */
 
@@ -208,15 +202,19 @@ static bool on_role(void *context, enum pair_role role, uint64_t epoch, bool unf
 }
 
 /* With a watermark, both members would assign the same dots.  The promotion is stored when this
- * function returns, so the process ends here as it would in a crash. */
+ * function returns, so after a failure the process ends here as it would in a crash. */
 static void on_unfenced(void *context)
 {
 	struct program *program = context;
+	char problem[PROBLEM_BYTES] = "";
 
-	if (!program->sync || !sync_daemon_doubt(program->sync))
+	if (!program->sync ||
+	    (!origin_check_store(program->config.data_dir, program->store, problem) &&
+	     !sync_daemon_doubt(program->sync)))
 		return;
 	/* The log's thread would not have time to write this. */
-	plain_line(stderr, "kedge: cannot take over from the other member: %s", fault_last());
+	plain_line(stderr, "kedge: cannot take over from the other member: %s",
+		   problem[0] ? problem : fault_last());
 	_exit(EXIT_FAILED);
 }
 
@@ -300,6 +298,7 @@ void paired_choose_store(struct program *program)
 
 bool paired_open(struct program *program)
 {
+	const struct data_roles roles = data_roles_of(program->config.data_dir);
 	struct pair_hooks hooks = {
 		.on_change = on_change,
 		.on_role = on_role,
@@ -314,6 +313,8 @@ bool paired_open(struct program *program)
 		.sync_writes_read = sync_writes_read,
 		.sync_position_read = sync_position_read,
 		.sync_position_is_reached = program->sync ? sync_position_is_reached : NULL,
+		.sync_acknowledged_read =
+			roles.is_site && !roles.is_hub ? sync_acknowledged_read : NULL,
 		.ask_hub = hub_witness_ask,
 		.hub_connections = count_connections,
 		.is_metered = program->config.sync_metered,
@@ -357,6 +358,20 @@ bool paired_open(struct program *program)
 	if (e && !program->problem[0])
 		snprintf(program->problem, sizeof(program->problem), "%s", err_text(e));
 	return !e;
+}
+
+/* A restored member leads without a promotion, so on_unfenced() does not check its database. */
+enum err paired_link(struct program *program)
+{
+	enum err e = pair_link(program->pair, program->store, program->problem);
+	struct pair_status status;
+
+	if (e || !program->pair)
+		return e;
+	pair_get_status(program->pair, &status);
+	return status.facts.chosen ? origin_check_store(program->config.data_dir, program->store,
+							program->problem)
+				   : ERR_OK;
 }
 
 /* --- status and metrics ----------------------------------------------------------------------- */
@@ -436,64 +451,4 @@ bool paired_write_metrics(const struct program *program, struct buffer *out)
 		       status.stream.settle_seconds, (unsigned long long)status.stream.settled) &&
 	       paired_report_metrics(program, &status, out) &&
 	       pair_settings_write_metrics(&program->member->settings, out);
-}
-
-/* --- restarting ------------------------------------------------------------------------------- */
-
-/* Reads a list of NUL-terminated strings from /proc. */
-static char **read_list(const char *path)
-{
-	struct buffer all = BUFFER_INIT(ARGUMENTS_BYTES_MAX + 1);
-	char **list = NULL, *text;
-	size_t count = 0;
-
-	if (!small_file_take(open(path, O_RDONLY | O_CLOEXEC), &all) &&
-	    buffer_append(&all, bytes_of("", 1)))
-		list = calloc(all.size + 1, sizeof(*list)); /* with one spare slot */
-	if (!list) {
-		buffer_fini(&all);
-		return NULL;
-	}
-	text = (char *)all.data + BUFFER_HEADROOM;
-	for (size_t at = 0; at < all.size - 1; at += strlen(text + at) + 1)
-		list[count++] = text + at;
-	return list;
-}
-
-/* Once the sockets of a socket unit are closed, only a restart by systemd brings them back. */
-static bool is_socket_activated(char *const *variables)
-{
-	for (; *variables; variables++)
-		if (!strncmp(*variables, "LISTEN_FDS=", 11))
-			return true;
-	return false;
-}
-
-/* The kernel names a process after the last component of the path that was executed. */
-void paired_restore_name(void)
-{
-	const char *path = (const char *)getauxval(AT_EXECFN);
-
-	if (path && !strcmp(path, SELF))
-		prctl(PR_SET_NAME, program_invocation_short_name);
-}
-
-int paired_restart(struct program *program, int status)
-{
-	char **args, **variables;
-
-	if (!atomic_load(&program->restarts))
-		return status;
-	args = read_list("/proc/self/cmdline");
-	variables = read_list("/proc/self/environ"); /* before systemd_init() changed it */
-	if (variables && is_socket_activated(variables) && !program->systemd.has_kept_sockets)
-		return EXIT_FAULT; /* NOLINT(clang-analyzer-unix.Malloc): the exit frees them */
-	if (variables)
-		restart_backoff_export(&program->backoff, variables);
-	if (args && variables)
-		execve(SELF, args, variables);
-	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the exit frees the lists */
-	log_error("cannot restart kedge automatically. Start it again",
-		  LOG_STRING("error", strerror(errno)));
-	return EXIT_FAULT;
 }

@@ -15,7 +15,8 @@
  * interrupted merge continues where it stopped.
  *
  * A sender without a divergence log saves its database to a file instead (demote.h).  That happens
- * if it led with a vote, or if either member ran an older release.
+ * if it led with a vote, if its database was put back, or if either member ran an older release.
+ * It first sends the writes of that database, which the receiver only lists (kept_writes.h).
  *
  * Threads: the pair's loop; the changes are read in a job.  Internal to shim/pair. */
 #ifndef SHIM_PAIR_DIVERGENCE_DIVERGENCE_SEND_H

@@ -59,7 +59,8 @@ enum err journal_copy_read(struct store_reader *reader, struct divergence_cursor
 			   Kedge__Stream__PairMergeBatch *batch)
 {
 	struct journal_reading reading = {cursor, batch, arena, 0, bytes_max, ERR_OK};
-	uint64_t since = htobe64((uint64_t)cursor->since);
+	uint64_t since =
+		htobe64((uint64_t)(cursor->kept.last ? cursor->kept.after + 1 : cursor->since));
 	struct bytes from = bytes_of(cursor->name, cursor->size);
 	enum err e;
 
