@@ -25,14 +25,19 @@ static inline int count_row(unsigned event, void *context, void *statement, void
 	return 0;
 }
 
-/* Counts the rows that the engine's thread gets from SQLite, with no cache in between. */
-static inline void count_reads(struct rig_site *server)
+/* Counts the rows that the reader gets from SQLite, with no cache in between. */
+static inline void count_reads_of(struct store_reader *reader)
 {
-	struct conn *conn = &server->engine->reader.store->conn;
+	struct conn *conn = &reader->conn;
 
 	conn->values = NULL;
 	assert_int_equal(sqlite3_trace_v2(conn->db, SQLITE_TRACE_ROW, count_row, NULL), SQLITE_OK);
 	rows_read = 0;
+}
+
+static inline void count_reads(struct rig_site *server)
+{
+	count_reads_of(server->engine->reader.store);
 }
 
 #endif

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/inspect/inspect_rig.h"
 
+#include "sync/inspect/internal.h"
+
 #include "shim/app/serve/answers.h"
 
 #include "sync/rules/gates.h"
@@ -41,6 +43,14 @@ void begin_inspect(size_t site)
 					.site_name = site_name};
 
 	assert_int_equal(inspect_new(&config, &inspects[site]), ERR_OK);
+}
+
+struct store_reader *next_reader(size_t site)
+{
+	if (!inspects[site]->store_reader)
+		assert_false(
+			store_reader_new(rig.sites[site].store, &inspects[site]->store_reader));
+	return inspects[site]->store_reader;
 }
 
 void begin(void)

@@ -20,7 +20,8 @@ extern struct inspect *inspects[2];
 
 void begin(void);
 void end(void);
-void begin_inspect(size_t site); /* of a site that was started again */
+void begin_inspect(size_t site);	       /* of a site that was started again */
+struct store_reader *next_reader(size_t site); /* with which the next question is answered */
 /* Starts the site again with what stands below `gates:` in a rule file: "{secrets: hold}". */
 void set_gates(size_t site, const char *yaml);
 void meet(void); /* connects, and all come to rest */

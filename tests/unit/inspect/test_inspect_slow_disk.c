@@ -236,6 +236,7 @@ static void test_the_search_for_lost_owners_reads_in_slices(void **state)
 static void expect_few_reads(const char *command, enum answer_status expected)
 {
 	count_reads(hub);
+	count_reads_of(next_reader(HUB));
 	ask(HUB, command);
 	assert_int_equal(status, expected);
 	assert_in_range(rows_read, 1, KEYS / 2);
