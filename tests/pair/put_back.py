@@ -116,6 +116,31 @@ def put_back(site, loss):
     check(site, *outcome)
 
 
+def lost_value(site):
+    """Both members lose a value, and a client replaces its placeholder. The histories stay equal."""
+    a, b = site.create()
+    write(a, "DOOMED", "edited")
+    write(a, "intact", "untouched")
+    site.lead(b)
+    copy_files(site, "rescued")
+    for member in a, b:
+        path = member.directory / "kedge.db"
+        path.write_bytes(path.read_bytes().replace(b"DOOMED", b"######"))
+    a.start()
+    b.start()
+    eventually("both members have repaired their databases",
+               lambda: all(list(member.directory.glob("kedge.db.corrupt-*")) for member in (a, b)))
+    write(a, "later", "edited")
+    site.lead(a)
+    site.stop()
+    put_files(a, "rescued")
+    site.start()
+    require(f"only the lost value is listed: {listed(site)}", listed(site) == {("edited", "closed"): 1})
+    require("the database is saved once", len(a.kept_files()) == 1)
+    site.in_sync()[0].must("conflicts", "restore", entries(site)[0]["id"])
+    require("the value can be restored", values(a, PREFIX)["edited"] == configmap("edited", "DOOMED"))
+
+
 def repeated(site):
     """The member sends its writes again after each kill, because it cannot save its database."""
     outcome = lose_writes(site, "older")
@@ -249,8 +274,8 @@ def old_member(site, name):
     require("the file has the writes", PREFIX + "created" in site.kept_keys(site.a))
 
 
-SCENARIOS = """put_back:older put_back:missing repeated killed:a killed:b promoted rollback:shared rollback:recovered
-    rollback:forgotten undone hub_pair old_member:a old_member:b""".split()
+SCENARIOS = """put_back:older put_back:missing lost_value repeated killed:a killed:b promoted rollback:shared
+    rollback:recovered rollback:forgotten undone hub_pair old_member:a old_member:b""".split()
 
 if __name__ == "__main__":
     sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS, parallel=4))

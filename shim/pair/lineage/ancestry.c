@@ -89,6 +89,10 @@ void ancestry_read(struct pair_core *core, struct lineage *ret_lineage)
 	read_records(core, ret_lineage);
 	if (ret_lineage->users_revision != history->noted_users)
 		ret_lineage->noted_from = 0; /* users and roles are not merged */
+	/* No later term proves that the peer has the values of a database that was put back. */
+	while (facts->stale && facts->foreign_from && untermed_from &&
+	       !terms_lack(&ret_lineage->terms, untermed_from))
+		ret_lineage->terms.count--;
 	if (terms_lack(&ret_lineage->terms, untermed_from))
 		terms_add(&ret_lineage->terms, &(struct term){.mark = core->election.number,
 							      .began = untermed_from,

@@ -28,6 +28,7 @@ bool history_encode(const struct pair_history *history, const struct election_fa
 	record.incidents = history->incidents;
 	record.shared_term = history->shared_term;
 	record.chosen_id = history->chosen_id;
+	record.lost_from = history->lost_from;
 	record.tip_head = history->tip.head;
 	record.tip_settled = history->tip.settled;
 	record.tip_term = history->tip.term;
@@ -86,6 +87,7 @@ bool history_decode(struct bytes record, struct pair_history *ret_history,
 		.incidents = in->incidents,
 		.shared_term = in->shared_term,
 		.chosen_id = in->chosen_id,
+		.lost_from = in->lost_from,
 		.tip.head = in->tip_head,
 		.tip.settled = in->tip_settled,
 		.tip.term = in->tip_term,

@@ -67,6 +67,7 @@ struct pair_history {
 	} skip;
 	uint64_t shared_term; /* the mark of the newest term in which the member was in sync */
 	uint64_t chosen_id;   /* the cluster ID of a repaired database with which it is to lead */
+	int64_t lost_from;    /* the oldest revision whose value a repair has lost; 0: none */
 	struct history_tip tip;
 	struct repair_notes repair;
 

@@ -83,12 +83,17 @@ static void lead_with_restore(struct member_record *member)
 	};
 }
 
-static void give_up_lead(struct member_record *member)
+/* If the pair has lost values, an older database may have their only copy.  Its writes from then on
+ * count as foreign, so they are listed and saved before the database is replaced. */
+static void give_up_lead(struct member_record *member, int64_t head)
 {
+	int64_t lost_from = member->history.lost_from;
+
 	member->facts = (struct election_facts){
 		.epoch = member->facts.epoch,
 		.unreplicated = member->facts.unreplicated || member->facts.degraded ||
 				member->facts.diverged,
+		.foreign_from = lost_from <= head ? lost_from : 0,
 		.stale = true,
 	};
 	if (member->history.is_repairing)
@@ -145,7 +150,7 @@ static void check_facts(struct pair_core *core, const struct lineage *lineage, i
 	if (is_replaced && is_fresh_restore(core, lineage) && !member->is_refused)
 		lead_with_restore(member);
 	else if (is_replaced)
-		give_up_lead(member);
+		give_up_lead(member, lineage->head);
 	else if (memcmp(disk, member->disk, sizeof(disk)) != 0)
 		doubt_copied_file(member);
 	else
@@ -174,7 +179,8 @@ enum err ancestry_check_database(struct pair_core *core, char problem[PAIR_PROBL
 		member->history.skip = (struct history_skip){stream.head, lost_until};
 	core->ancestry.untermed_from = member->facts.foreign_from;
 	/* A restore moved the head forward.  The skipped revisions belong to no term. */
-	if (restored && stream.head > restored && !was_led_after(&lineage, restored + 1))
+	if (restored && stream.head > restored && !was_led_after(&lineage, restored + 1) &&
+	    (!member->facts.foreign_from || restored < member->facts.foreign_from))
 		core->ancestry.untermed_from = restored + 1;
 	replication_set_foreign_from(core->stream, core->ancestry.untermed_from);
 	ancestry_note_peer(core);

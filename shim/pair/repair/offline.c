@@ -50,10 +50,15 @@ static int64_t known_head(const struct member_repair *repair)
 	return repair->is_own_file ? repair->state.member.left_at : 0;
 }
 
-static void keep_rights(struct member_repair *repair)
+/* The member keeps its rights with the new file, and remembers which values that file lacks. */
+static void note_rebuild(struct member_repair *repair, const struct rebuild_outcome *outcome)
 {
+	int64_t *lost_from = &repair->state.member.history.lost_from;
+
 	if (repair->is_own_file)
 		pair_state_disk(repair->data_dir, repair->state.member.disk);
+	if (outcome->lost_values)
+		*lost_from = MIN(*lost_from ? *lost_from : INT64_MAX, outcome->lost_from);
 }
 
 static struct rebuild_donor peer_donor(const struct member_repair *repair, char path[PATH_MAX])
@@ -230,7 +235,7 @@ static enum err rebuild_with_loss(struct member_repair *repair, struct check_rep
 	e = rebuild_database(&own, report, ret_outcome, problem);
 	if (e || !ret_outcome->kept[0])
 		return e;
-	keep_rights(repair);
+	note_rebuild(repair, ret_outcome);
 	history->repair = (struct repair_notes){.standing = history->repair.standing};
 	if (ret_outcome->losses & ~(unsigned)LOSSES_IN_PLACE) {
 		history->chosen_id = repair->chosen_id;
@@ -326,7 +331,7 @@ static void rebuild_or_suspend(struct member_repair *repair, enum repair_action 
 	if (!e) {
 		log_warn("pair: rebuilt the corrupt database", LOG_STRING("kept", outcome.kept),
 			 LOG_INT("lost-values", outcome.lost_values));
-		keep_rights(repair);
+		note_rebuild(repair, &outcome);
 		notes->tried = outcome.lost_values ? notes->tried & ~(unsigned)TRIED_REBUILD : 0;
 		return;
 	}
