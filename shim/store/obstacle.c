@@ -115,7 +115,7 @@ static void say_no_space(const struct store *store, struct store_obstacle *obsta
 		    free_mib(store));
 	else if (quota_is_reclaiming(store) && quota_has_margin(store))
 		say(obstacle, "alarm", "wait a few seconds; writes resume automatically",
-		    "the database has room again, and kedge is about to clear the NOSPACE alarm");
+		    "the database has space again, and kedge is about to clear the NOSPACE alarm");
 	else if (quota_is_reclaiming(store) || has_reached_quota(store))
 		say(obstacle, "quota", quota_remedy(store),
 		    "the database has reached its quota of %lld MiB",

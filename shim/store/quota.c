@@ -16,7 +16,7 @@
 #define REQUEST_NS (30 * NS_PER_SECOND)
 
 static_assert(ALARM_SHARE > MARGIN_SHARE && MARGIN_SHARE > GOAL_SHARE,
-	      "the alarm ends with more room than it begins with, so it does not flap");
+	      "the alarm ends with more space than it begins with, so it does not flap");
 
 /* --- what counts ------------------------------------------------------------------------------ */
 

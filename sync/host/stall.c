@@ -19,12 +19,12 @@ static const struct {
 	[STALL_STORE_FULL] = {"store-full",
 			      "This server cannot store incoming changes: its database, disk or "
 			      "etcd is full. Free space or raise --quota-backend-bytes, and "
-			      "disarm the alarm of etcd. A full resync also needs room to merge."},
+			      "disarm the alarm of etcd. A full resync also needs space to merge."},
 	[STALL_HUB_RESERVE] =
 		{"hub-reserve",
 		 "The hub is almost full, and refuses the changes of this site to "
-		 "keep room for the others. Delete objects at the site, or stop what "
-		 "rewrites them. Deletions make room when the hub or its etcd is next "
+		 "keep space for the others. Delete or shrink objects at the site, or stop "
+		 "what rewrites them. That frees space when the hub or its etcd is next "
 		 "compacted. Otherwise free disk space at the hub, or raise "
 		 "--quota-backend-bytes of the hub or its etcd."},
 	[STALL_STORE_DENIES] = {"permission-denied",

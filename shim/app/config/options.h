@@ -51,7 +51,7 @@
 	X("quota-backend-bytes", quota_backend_bytes, INT, "0",                                    \
 	  "Database size in bytes that raises the NOSPACE alarm. 0 means 2 GiB, and a negative"    \
 	  " value disables the quota. If Kubernetes or sync uses the store, only the pages in use" \
-	  " count, and kedge clears the alarm when there is room.")                                \
+	  " count, and kedge clears the alarm when there is space.")                               \
 	X("light-writes", light_writes, BOOL, "false",                                             \
 	  "Defer Kubernetes Events, Lease renewals and apiserver heartbeats for up to 30 s; a"     \
 	  " crash loses the deferred writes.")

@@ -34,7 +34,7 @@ static void on_done(struct op *op)
 		return;
 	reclaimer->retry_ns = 0;
 	if (op->kind == OP_ALARM_CLEAR && op->out.alarm_changed)
-		log_info("the database has room again, so the NOSPACE alarm is cleared",
+		log_info("the database has space again, so the NOSPACE alarm is cleared",
 			 LOG_INT("used-bytes", quota_used_bytes(store)),
 			 LOG_INT("compacted", store_compacted(store)));
 }
@@ -76,7 +76,7 @@ static void compact_oldest(struct reclaimer *reclaimer)
 static void note_exhausted(struct reclaimer *reclaimer)
 {
 	if (!reclaimer->is_exhausted && reclaimer->cause == RECLAIM_FOR_ALARM)
-		log_error("the current data fills the quota, so compaction cannot make room. "
+		log_error("the current data fills the quota, so compaction cannot free space. "
 			  "Delete objects, or raise quota-backend-bytes",
 			  LOG_INT("used-bytes", quota_used_bytes(reclaimer->store)));
 	reclaimer->is_exhausted = true;
@@ -165,8 +165,8 @@ static enum reclaim_cause find_cause(struct store *store)
 static void change_cause(struct reclaimer *reclaimer, enum reclaim_cause cause)
 {
 	if (cause == RECLAIM_FOR_REQUEST)
-		log_info("compacting old history, because sync or a large write needs room in the "
-			 "quota",
+		log_info("compacting old history, because sync or a large write needs space in "
+			 "the quota",
 			 LOG_INT("used-bytes", quota_used_bytes(reclaimer->store)));
 	reclaimer->cause = cause;
 	reclaimer->cause_head = store_head(reclaimer->store);
