@@ -81,7 +81,7 @@ bool growth_shrinks(struct growth_change change)
 	return change.replaced_bytes >= change.written_bytes + change.written_bytes / 4;
 }
 
-/* A hub that is full already must still admit the changes that make room. */
+/* A hub that is full already must still admit the changes that free space. */
 static int64_t peak_bytes_max(const struct headroom *room)
 {
 	if (room->free_bytes >= FULL_BYTES)
@@ -105,9 +105,19 @@ bool growth_admits(const struct growth *growth, const struct headroom *room,
 	if (growth_shrinks(request->change))
 		return bytes_of_parts(&now.shrinking) + request->peak_bytes <=
 		       peak_bytes_max(&unstaged);
+	if (request->change.written_bytes <= request->change.replaced_bytes)
+		now.live_bytes = 0;
 	return now.live_bytes + bytes_of_parts(&now.history) +
 		       growth_stored_bytes(request->change) <=
 	       unstaged.free_bytes / GROWTH_SHARE;
+}
+
+bool growth_awaits_compaction(const struct growth *growth, const struct headroom *room)
+{
+	struct growth now = current(*growth, room);
+
+	return bytes_of_parts(&now.history) + bytes_of_parts(&now.shrinking) >
+	       MAX(room->free_bytes, FULL_BYTES) / (2 * GROWTH_SHARE);
 }
 
 static void credit(struct uncompacted *history, int64_t bytes)
@@ -127,6 +137,7 @@ void growth_add(struct growth *growth, const struct headroom *room, struct growt
 {
 	int64_t freed_bytes;
 
+	assert(change.written_bytes >= 0 && change.replaced_bytes >= 0);
 	*growth = current(*growth, room);
 	if (room->free_bytes - growth_stored_bytes(change) > reserve_bytes(room))
 		return;
@@ -138,6 +149,7 @@ void growth_add(struct growth *growth, const struct headroom *room, struct growt
 	growth->live_bytes -= freed_bytes;
 	add_uncompacted(&growth->history, room, freed_bytes);
 	credit(&growth->history, (change.replaced_bytes - freed_bytes) / CREDIT_SHARE);
+	assert(growth->live_bytes >= 0 && bytes_of_parts(&growth->history) >= 0);
 }
 
 static bool put_parts(const struct uncompacted *writes, struct buffer *buffer)

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* growth.h - decides whether a hub has room for a site's changes.
+/* growth.h - decides whether a hub has space for a site's changes.
  *
  * The last part of a hub's capacity is its *reserve*.  While more than the reserve is free, all
  * changes are admitted.  After that, the hub counts each site's *growth*, and admits a site's
  * changes while its growth is within a quarter of the space that is still free.  A growing site
- * therefore takes a fifth of the reserve, and no number of sites can take all of it. 
+ * therefore takes a fifth of the reserve, and no number of sites can take all of it.
  *
- * Changes that *shrink* a twin are admitted regardless of the site's growth.  They take room too
+ * Changes that *shrink* a twin are admitted regardless of the site's growth.  They take space too
  * until the next compaction, so they have their own share, which is half of the free space.
  *
  * Growth includes the versions that a site has replaced, until they are compacted.  Otherwise a
- * site could fill the hub by rewriting one object.
+ * site could fill the hub by rewriting one object.  Only those versions count against a change that
+ * does not make the twin larger, so a site that has used up its share can still shrink slowly.
  *
  * Ownership: values; zeroed memory is no growth.  Pure. */
 #ifndef SYNC_LEDGER_GROWTH_H
@@ -56,6 +57,8 @@ bool growth_shrinks(struct growth_change change);
 bool growth_is_limited(const struct headroom *room);
 bool growth_admits(const struct growth *growth, const struct headroom *room,
 		   const struct growth_request *request);
+/* Whether the site's uncompacted writes leave too little of its shares for a large step. */
+bool growth_awaits_compaction(const struct growth *growth, const struct headroom *room);
 /* `room` is from before the change. */
 void growth_add(struct growth *growth, const struct headroom *room, struct growth_change change);
 bool growth_is_empty(const struct growth *growth);

@@ -214,6 +214,7 @@ static const struct message_field session_opened[] = {
 	[7] = PART_TO(ARRAY, session_opened, root, STATE_HASH_BYTES),
 	[8] = PART(FIXED64, session_opened, answer),
 	[9] = PART(BOOL, session_opened, is_scanning),
+	[10] = PART(U64, session_opened, live_bytes),
 };
 
 static const struct message_field session_compare[] = {

@@ -130,6 +130,7 @@ struct session_opened {
 	struct vector vector;	  /* at it */
 	struct chain_point chain; /* the group's newest row, or where the log begins; 0: none */
 	uint64_t key_count;
+	uint64_t live_bytes; /* of those keys and their states; 0: not known */
 	uint8_t root[STATE_HASH_BYTES];
 	bool is_scanning; /* Only reports progress: chain, key_count and root are not known yet. */
 };

@@ -4,13 +4,14 @@
 #include "sync/engine/apply/merge.h"
 #include "sync/engine/resync/stage.h"
 
+#include <assert.h>
 #include <sys/param.h>
 
 /* Each attempt costs a scan of all keys at both sides, and the download of a page. */
 #define PAUSE_MS_MIN 15000
 #define PAUSE_MS_MAX 300000
 #define ACK_EVERY_MS 4000 /* well within the time after which a sender repeats its windows */
-#define SHRUNK_SHARE 16	  /* of its keys that a peer must have deleted to end a pause */
+#define SHRUNK_SHARE 16	  /* of its keys or bytes that a peer must have lost to end a pause */
 #define RECORD_BYTES_MAX 128
 
 static bool read_room(const struct engine *engine, struct headroom *ret_room)
@@ -43,25 +44,38 @@ static bool fits_alone(const struct headroom *room, const struct growth_request 
 	return growth_admits(&(struct growth){0}, room, request);
 }
 
+static enum err load_growth(struct engine *engine, const struct site *site,
+			    struct growth *ret_growth)
+{
+	struct bytes record;
+	struct arena arena;
+	enum err e;
+
+	arena_init(&arena, KEY_ARENA_BYTES);
+	e = record_get(&engine->reader, record_growth(site), &arena, &record);
+	if (!e)
+		*ret_growth = growth_decode(record);
+	arena_fini(&arena);
+	return e;
+}
+
 static enum err check(struct engine *engine, const struct site *site,
 		      const struct growth_request *request)
 {
 	struct growth growth;
 	struct headroom room;
-	struct bytes record;
-	struct arena arena;
 	enum err e;
 
 	if (!read_room(engine, &room))
 		return ERR_OK;
-	arena_init(&arena, KEY_ARENA_BYTES);
-	e = record_get(&engine->reader, record_growth(site), &arena, &record);
-	if (!e) {
-		growth = growth_decode(record);
-		e = growth_admits(&growth, &room, request) ? ERR_OK : ERR_NO_SPACE;
-	}
-	arena_fini(&arena);
-	return e;
+	e = load_growth(engine, site, &growth);
+	return e || growth_admits(&growth, &room, request) ? e : ERR_NO_SPACE;
+}
+
+static struct growth_request merge_request(const struct engine *engine, struct growth_change change)
+{
+	change = in_store(engine, change);
+	return (struct growth_request){.change = change, .peak_bytes = growth_stored_bytes(change)};
 }
 
 static void begin_pause(struct engine_peer *peer, enum group group,
@@ -69,11 +83,12 @@ static void begin_pause(struct engine_peer *peer, enum group group,
 {
 	struct reserve_wait *wait = &peer->reserve_waits[group];
 
+	assert(request->peak_bytes > 0);
 	wait->request = *request;
 	wait->refused_ms = engine_now(peer->engine);
 	wait->pause_ms = MIN(MAX(2 * wait->pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX);
 	wait->until_ms = wait->refused_ms + wait->pause_ms;
-	wait->keys_max = 0;
+	wait->keys_max = wait->bytes_max = 0;
 }
 
 /* --- merges ----------------------------------------------------------------------------------- */
@@ -99,14 +114,14 @@ static enum err read_growth(struct merge *merge, struct growth *ret_growth)
 enum err reserve_check_window(struct merge *merge, struct growth_change later)
 {
 	struct reserve_tally *tally = &merge->tally;
-	struct growth_request request = {.change = tally->change};
+	struct growth_change change = tally->change;
+	struct growth_request request;
 	struct growth growth;
 	enum err e;
 
-	request.change.written_bytes += later.written_bytes;
-	request.change.tombstone_bytes += later.tombstone_bytes;
-	request.change = in_store(merge->engine, request.change);
-	request.peak_bytes = growth_stored_bytes(request.change);
+	change.written_bytes += later.written_bytes;
+	change.tombstone_bytes += later.tombstone_bytes;
+	request = merge_request(merge->engine, change);
 	if (!tally->has_room || !request.peak_bytes)
 		return ERR_OK;
 	e = read_growth(merge, &growth);
@@ -151,7 +166,7 @@ void reserve_note_merged(const struct merge *merge)
 			    growth_stored_bytes(in_store(merge->engine, merge->tally.change)));
 }
 
-/* A resync would need room for all later windows at once, so it may never fit. */
+/* A resync would need space for all later windows at once, so it may never fit. */
 bool reserve_refuse_window(struct engine_peer *peer, enum group group,
 			   const struct reserve_tally *tally)
 {
@@ -222,46 +237,63 @@ enum err reserve_check_page(const struct stage *stage, struct engine_peer *peer,
 	return ERR_NO_SPACE;
 }
 
-static enum err check_merge(const struct stage *stage, struct engine_peer *peer,
-			    const struct growth_request *request)
-{
-	enum err e = request->peak_bytes ? check(stage->engine, &stage->peer, request) : ERR_OK;
-
-	if (e == ERR_NO_SPACE && peer)
-		begin_pause(peer, stage->group, request);
-	return e;
-}
-
 enum err reserve_check_reveal(const struct stage *stage, struct engine_peer *peer,
 			      struct growth_change change)
 {
 	struct growth_request request =
 		resync_request(stage->engine, growth_stored_bytes(change), 0);
+	enum err e;
 
 	request.change = in_store(stage->engine, change);
-	return check_merge(stage, peer, &request);
+	e = request.peak_bytes ? check(stage->engine, &stage->peer, &request) : ERR_OK;
+	if (e == ERR_NO_SPACE && peer)
+		begin_pause(peer, stage->group, &request);
+	return e;
 }
 
-enum err reserve_check_deletions(const struct stage *stage, struct engine_peer *peer, size_t bytes)
-{
-	struct growth_request request = {.change.tombstone_bytes = (int64_t)bytes};
-
-	request.change = in_store(stage->engine, request.change);
-	request.peak_bytes = growth_stored_bytes(request.change);
-	return check_merge(stage, peer, &request);
-}
+/* --- early merges ----------------------------------------------------------------------------- */
 
 /* A smaller deletion would rarely end the stall, and would leave the twin partial meanwhile. */
-bool reserve_is_worth_merging_early(const struct engine_peer *peer, enum group group,
-				    int64_t freed_bytes)
+bool reserve_is_worth_deleting_early(const struct engine_peer *peer, enum group group,
+				     int64_t freed_bytes)
 {
 	struct growth_request stage = peer->reserve_waits[group].request;
 	struct headroom room;
 
 	stage.change = (struct growth_change){0};
-	return reserve_is_pausing(peer, group) && read_room(peer->engine, &room) &&
-	       !fits_alone(&room, &stage) &&
+	return read_room(peer->engine, &room) && !fits_alone(&room, &stage) &&
 	       resync_request(peer->engine, freed_bytes, 0).peak_bytes >= stage.peak_bytes;
+}
+
+/* Each step begins with a download of all differences, so small steps would multiply the traffic. */
+enum err reserve_check_net_change(const struct stage *stage, int64_t net_bytes, size_t staged_bytes)
+{
+	struct growth_request request = merge_request(
+		stage->engine, (struct growth_change){.written_bytes = MAX(net_bytes, 0)});
+	struct growth growth;
+	struct headroom room;
+	enum err e = load_growth(stage->engine, &stage->peer, &growth);
+
+	if (e)
+		return e;
+	if (!read_room(stage->engine, &room) || growth_awaits_compaction(&growth, &room))
+		return ERR_NO_SPACE;
+	request.staged_bytes = MIN((int64_t)staged_bytes, request.peak_bytes);
+	return net_bytes <= 0 || growth_admits(&growth, &room, &request) ? ERR_OK : ERR_NO_SPACE;
+}
+
+bool reserve_step_fits(const struct engine *engine, struct growth_change change)
+{
+	struct growth_request request = merge_request(engine, change);
+	struct headroom room;
+
+	return !read_room(engine, &room) || fits_alone(&room, &request);
+}
+
+void reserve_refuse_step(struct engine_peer *peer, enum group group,
+			 const struct reserve_tally *tally)
+{
+	begin_pause(peer, group, &tally->refused);
 }
 
 /* --- the wait --------------------------------------------------------------------------------- */
@@ -291,16 +323,24 @@ void reserve_restart_pauses(struct engine_peer *peer, enum group group)
 	struct reserve_wait *wait = &peer->reserve_waits[group];
 
 	wait->pause_ms = MIN(wait->pause_ms, PAUSE_MS_MIN / 2);
+	wait->until_ms = MIN(wait->until_ms, engine_now(peer->engine) + PAUSE_MS_MIN);
 }
 
+static bool has_shrunk(int64_t *size_max, int64_t size)
+{
+	*size_max = MAX(*size_max, size);
+	return size < *size_max - *size_max / SHRUNK_SHARE;
+}
+
+/* The reported bytes include old versions, so they fall only when the peer is compacted. */
 void reserve_receive_health(struct engine_peer *peer, const struct health *health)
 {
 	for (int group = 0; group < GROUPS; group++) {
 		struct reserve_wait *wait = &peer->reserve_waits[group];
+		bool has_fewer_keys = has_shrunk(&wait->keys_max, health->keys);
 
-		if (health->keys < wait->keys_max - wait->keys_max / SHRUNK_SHARE)
+		if (has_shrunk(&wait->bytes_max, health_quota_used_bytes(health)) || has_fewer_keys)
 			wait->until_ms = MIN(wait->until_ms, wait->refused_ms + PAUSE_MS_MIN);
-		wait->keys_max = MAX(wait->keys_max, health->keys);
 	}
 }
 

@@ -27,6 +27,7 @@ struct reserve_wait { /* of one peer and group; zeroed memory: nothing was refus
 	int64_t pause_ms;
 	int64_t until_ms;
 	int64_t keys_max;    /* the most keys that the peer has reported since the refusal */
+	int64_t bytes_max;   /* the same for the bytes that it uses */
 	bool has_cut_window; /* The peer waits for the acknowledgment of a refused window. */
 	bool is_delayed;     /* That window is requested again after the pause. */
 };
@@ -60,20 +61,31 @@ void reserve_note_window(struct engine_peer *peer, enum group group);
 
 /* --- full resyncs ----------------------------------------------------------------------------- */
 
-/* Returns about how much room the entry takes in a stage. */
+/* Returns about how much space the entry takes in a stage. */
 size_t reserve_staged_bytes(const struct engine *engine, const struct entry *entry);
 /* Whether a stage may grow by added_bytes.  This function reports nothing and starts no pause. */
 bool reserve_stage_fits(const struct engine *engine, size_t staged_bytes, size_t added_bytes);
-/* These three start a pause if they refuse, unless `peer` is NULL. */
+/* These two start a pause if they refuse, unless `peer` is NULL. */
 enum err reserve_check_page(const struct stage *stage, struct engine_peer *peer,
 			    size_t staged_bytes, size_t added_bytes);
 enum err reserve_check_reveal(const struct stage *stage, struct engine_peer *peer,
 			      struct growth_change change);
-enum err reserve_check_deletions(const struct stage *stage, struct engine_peer *peer, size_t bytes);
-/* Whether the reserve has just refused a stage as too large, and freed_bytes are more than that
- * stage needs (early_merge.h). */
-bool reserve_is_worth_merging_early(const struct engine_peer *peer, enum group group,
-				    int64_t freed_bytes);
+
+/* --- early merges (early_merge.h) ------------------------------------------------------------- */
+
+/* Whether the stage that the reserve has just refused is too large for any site, and freed_bytes
+ * are more than it needs. */
+bool reserve_is_worth_deleting_early(const struct engine_peer *peer, enum group group,
+				     int64_t freed_bytes);
+/* Returns NO_SPACE unless the twin may grow by net_bytes, and the next step towards that need not
+ * wait for a compaction. */
+enum err reserve_check_net_change(const struct stage *stage, int64_t net_bytes,
+				  size_t staged_bytes);
+/* Whether the change would be admitted if the site had taken nothing of the reserve. */
+bool reserve_step_fits(const struct engine *engine, struct growth_change change);
+/* Starts a pause, which ends early when the refused merge fits. */
+void reserve_refuse_step(struct engine_peer *peer, enum group group,
+			 const struct reserve_tally *tally);
 
 /* --- the wait --------------------------------------------------------------------------------- */
 
@@ -81,11 +93,11 @@ bool reserve_is_worth_merging_early(const struct engine_peer *peer, enum group g
 bool reserve_is_refusing(const struct engine_peer *peer);
 /* Whether the next full resync has to wait. */
 bool reserve_is_pausing(const struct engine_peer *peer, enum group group);
-/* Makes the next pause the shortest one, because the twin has shrunk. */
+/* Makes this pause and the next one the shortest, because an early merge has made progress. */
 void reserve_restart_pauses(struct engine_peer *peer, enum group group);
-/* Ends the pause early if the peer's health report shows that it has deleted many keys. */
+/* Ends the pause early if the peer's health report shows that it has shrunk. */
 void reserve_receive_health(struct engine_peer *peer, const struct health *health);
-/* Ends the pause early if there is room. */
+/* Ends the pause early if there is enough space. */
 void reserve_tick(struct engine *engine);
 
 #endif

@@ -83,6 +83,7 @@ static enum err send_opened(struct engine_peer *peer)
 	if (answering_is_scanned(answering)) {
 		opened->chain = snapshot->chain;
 		opened->key_count = snapshot->sequence.count;
+		opened->live_bytes = snapshot->live_bytes;
 		sequence_root(&snapshot->sequence, opened->root);
 	}
 	answering->is_reported = answering_is_scanned(answering);

@@ -343,6 +343,7 @@ void ask_opened(struct engine_peer *peer, const struct session_opened *opened)
 	if (!opened->is_scanning) {
 		asking->has_their_root = true;
 		asking->chain = opened->chain;
+		asking->early.their_bytes = opened->live_bytes;
 		memcpy(asking->their_root, opened->root, sizeof(asking->their_root));
 	}
 	ask_continue(engine);

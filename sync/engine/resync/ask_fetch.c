@@ -81,15 +81,18 @@ void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t 
 	engine_send(asking->peer, &message);
 }
 
+/* The keys of one request must be in ascending order. */
 void asking_fetch(struct asking *asking)
 {
-	size_t first = asking->asked, count;
+	size_t first = asking->asked, count = 1;
+	size_t end;
 
-	if (first >= asking->outdated)
+	if (first >= asking->outdated && asking->early.phase != EARLY_MERGING)
 		asking_sort_left(asking);
-	count = (first < asking->outdated ? asking->outdated : asking->count) - first;
-	if (count > asking->fetch_pace.size)
-		count = asking->fetch_pace.size;
+	end = first < asking->outdated ? asking->outdated : asking->count;
+	while (first + count < end && count < asking->fetch_pace.size &&
+	       bytes_compare(asking->keys[first + count - 1], asking->keys[first + count]) < 0)
+		count++;
 	asking->fetched = (struct timed_batch){count, engine_now(asking->engine)};
 	asking->asked += count;
 	asking_say_fetch(asking, first, count, 0);

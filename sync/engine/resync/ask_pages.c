@@ -232,8 +232,8 @@ void ask_page(struct engine_peer *peer, struct inbound *inbound)
 		return;
 	}
 	asking_note_page(asking, page);
-	if (asking->early.has_begun)
-		early_merge_page(asking, inbound, 0);
+	if (asking->early.phase)
+		early_merge_page(asking, inbound);
 	else
 		stage_entries(asking, inbound, 0, stage_records_max(engine));
 }
@@ -249,8 +249,8 @@ void asking_go_on(struct asking *asking)
 		asking_fetch(asking);
 	else if (!asking->is_compared)
 		asking_say_compare(asking);
-	else if (asking->early.has_begun)
-		ask_end(asking->engine);
+	else if (asking->early.phase)
+		early_merge_end_phase(asking);
 	else
 		reveal_begin(asking);
 }

@@ -123,7 +123,14 @@ enum err asking_reuse(struct asking *asking, struct scan_slice *slice)
 		reused->count &&
 		(!stage_fits(&asking->stage, asking->staged_bytes + PAGE_BYTES_MAX) ||
 		 !reserve_stage_fits(asking->engine, asking->record_bytes, PAGE_BYTES_MAX));
-	free(reused->list);
-	reused->list = NULL;
+	return e;
+}
+
+enum err asking_want_staged(struct asking *asking)
+{
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && i < asking->reuse.count; i++)
+		e = asking_want(asking, asking->reuse.list[i].key);
 	return e;
 }

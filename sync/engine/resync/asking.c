@@ -51,7 +51,7 @@ void ask_end(struct engine *engine)
 	if (!asking)
 		return;
 	/* The host logs a refusal by the reserve once, and not for each attempt. */
-	if ((asking->failure || (asking->done && !asking->is_over && !asking->early.has_begun)) &&
+	if ((asking->failure || (asking->done && !asking->is_over && !asking->early.phase)) &&
 	    !(asking->peer && reserve_is_pausing(asking->peer, asking->group)))
 		engine_notice(engine, NOTICE_SESSION_BROKEN, asking->peer, bytes_of(NULL, 0),
 			      asking->failure ? err_text(asking->failure) : "");
@@ -65,7 +65,8 @@ void ask_end(struct engine *engine)
 	buffer_fini(&asking->reuse.cursor.next_key);
 	free(asking->reuse.list);
 	free(asking->keys);
-	free(asking->early.keys);
+	free(asking->early.deleted);
+	early_survey_fini(&asking->early.survey);
 	free(asking);
 }
 
@@ -122,6 +123,8 @@ void ask_late(struct engine *engine, enum group group, struct bytes key)
 
 	/* The vector of one group says nothing about the keys of another group. */
 	if (!asking || !asking->mine || asking->group != group)
+		return;
+	if (asking->early.phase) /* This resync will not adopt the peer's vector. */
 		return;
 	asking->is_doubted = false; /* The key need not have differed. */
 	/* A key is fetched only once, however often others write it. */

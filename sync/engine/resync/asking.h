@@ -118,6 +118,8 @@ void asking_note_page(struct asking *asking, const struct session_page *page);
 
 /* ask_reuse.c: call it before the comparison begins, until reuse.cursor.is_done is set. */
 enum err asking_reuse(struct asking *asking, struct scan_slice *slice);
+/* Adds all staged keys to those that are fetched. */
+enum err asking_want_staged(struct asking *asking);
 /* Computes stage_overlap() for the key at both pinned revisions. */
 enum err asking_overlap(struct asking *asking, struct bytes key, struct arena *scratch,
 			uint64_t *ret_overlap);

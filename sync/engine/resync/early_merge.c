@@ -6,9 +6,11 @@
 #include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/rollback.h"
 
-#include <stdlib.h>
+#include <assert.h>
+#include <sys/param.h>
 
 #define RECORD "merged-early"
+#define THEIR_BYTES_MAX ((uint64_t)INT64_MAX / 8) /* so that sums cannot overflow */
 
 /* --- the decision ----------------------------------------------------------------------------- */
 
@@ -47,8 +49,8 @@ enum err early_merge_add(struct asking *asking, struct bytes key)
 	if (!early->is_possible)
 		return ERR_OK;
 	if ((early->count == early->capacity &&
-	     !grow_on_heap(&early->keys, &early->capacity, 256, sizeof(*early->keys))) ||
-	    !arena_copy(&asking->mine->arena, key, &early->keys[early->count]))
+	     !grow_on_heap(&early->deleted, &early->capacity, 256, sizeof(*early->deleted))) ||
+	    !arena_copy(&asking->mine->arena, key, &early->deleted[early->count]))
 		return fault(ERR_NOMEM, "%zu deleted keys", early->count + 1);
 	early->count++;
 	arena_init(&scratch, 2 * KEY_ARENA_BYTES);
@@ -57,23 +59,66 @@ enum err early_merge_add(struct asking *asking, struct bytes key)
 	return e;
 }
 
-void early_merge_begin_or_abort(struct asking *asking, enum err e)
+/* Only the core group ignores windows after an early merge.  A window would bring old versions of a
+ * key, and omit the newer one whose dot the hub has already. */
+static enum err check_net_change(const struct asking *asking)
+{
+	int64_t their_bytes = (int64_t)MIN(asking->early.their_bytes, THEIR_BYTES_MAX);
+
+	if (asking->group != GROUP_CORE || !their_bytes)
+		return ERR_NO_SPACE;
+	return reserve_check_net_change(&asking->stage,
+					their_bytes - (int64_t)asking->mine->live_bytes,
+					asking->record_bytes);
+}
+
+/* Lists the keys to survey.  Returns NO_SPACE if an early merge would not help. */
+static enum err want_keys(struct asking *asking)
 {
 	struct early_merge *early = &asking->early;
+	enum err e = check_net_change(asking);
 
-	if (e != ERR_NO_SPACE || !early->count || !asking->peer || !asking->is_compared ||
-	    !reserve_is_worth_merging_early(asking->peer, asking->group, early->freed_bytes)) {
-		asking_abort(asking->engine, e);
-		return;
-	}
-	free(asking->keys);
-	asking->keys = early->keys;
-	asking->count = early->count;
-	asking->capacity = early->capacity;
+	early->survey.has_all_keys = !e;
+	if (e != ERR_NO_SPACE)
+		return e ? e : asking_want_staged(asking);
+	if (!early->count ||
+	    !reserve_is_worth_deleting_early(asking->peer, asking->group, early->freed_bytes))
+		return e;
+	asking->count = 0;
+	e = ERR_OK;
+	for (size_t i = 0; !e && i < early->count; i++)
+		e = asking_want(asking, early->deleted[i]);
+	return e;
+}
+
+static void begin_phase(struct asking *asking, enum early_phase phase)
+{
+	assert(phase == asking->early.phase + 1 && asking->came == asking->asked);
+	asking->early.phase = phase;
 	asking->asked = asking->came = asking->done = asking->outdated = 0;
 	asking->is_ending = false;
-	*early = (struct early_merge){.has_begun = true};
 	asking_go_on(asking);
+}
+
+void early_merge_begin_or_abort(struct asking *asking, enum err e)
+{
+	if (e == ERR_NO_SPACE && asking->early.is_possible && asking->peer && asking->is_compared &&
+	    reserve_is_pausing(asking->peer, asking->group))
+		e = want_keys(asking);
+	if (e)
+		asking_abort(asking->engine, e);
+	else
+		begin_phase(asking, EARLY_SURVEYING);
+}
+
+void early_merge_end_phase(struct asking *asking)
+{
+	if (asking->early.phase == EARLY_MERGING) {
+		ask_end(asking->engine);
+		return;
+	}
+	early_survey_select(asking);
+	begin_phase(asking, EARLY_MERGING);
 }
 
 /* --- the merge -------------------------------------------------------------------------------- */
@@ -81,50 +126,52 @@ void early_merge_begin_or_abort(struct asking *asking, enum err e)
 struct early_job {
 	struct merge_job batch;
 	struct stage stage;
-	size_t first, end; /* its part of the page */
+	size_t first, count; /* its part of the page */
 };
+
+static void merge_entries(struct asking *asking, struct inbound *inbound, size_t first,
+			  size_t count_max);
 
 static struct early_job *early_job_of(struct job *job)
 {
 	return container_of(job, struct early_job, batch.job);
 }
 
-static const struct session_page *page_of(const struct early_job *job)
+static size_t count_intervals(const struct vector *vector)
 {
-	return &job->batch.inbound->message.as.session_page;
+	size_t count = 0;
+
+	for (size_t i = 0; i < vector->count; i++)
+		count += vector->entries[i].revisions.count;
+	return count;
 }
 
-static bool is_plain_deletion(const struct entry *entry)
-{
-	return !entry->meta.size && !entry->live && !entry->is_delta && !entry->is_private &&
-	       !entry->is_mismatch && !entry->claim_count && !entry->touch_count;
-}
-
-/* Takes as many deletions as the reserve admits.  Returns NO_SPACE if that is none. */
+/* A change of the site's rules may have made a key private since the survey.  Each adopted dot can
+ * split the vector, which must keep intervals free for other merges. */
 static enum err choose_entries(struct early_job *job)
 {
-	const struct session_page *page = page_of(job);
 	struct merge_job *batch = &job->batch;
-	size_t count_max = job->stage.engine->config.one_change ? 1 : page->entry_count;
-	size_t bytes;
-	enum err e;
+	struct engine *engine = job->stage.engine;
+	const struct entry *entries = batch->inbound->message.as.session_page.entries + job->first;
+	const struct vector *now = &engine->clock.groups[job->stage.group].now;
+	struct vector *delta = &batch->step.delta;
+	struct arena scratch;
+	enum err e = ERR_OK;
 
-	for (;; count_max = batch->entry_count / 2) {
-		batch->entry_count = bytes = 0;
-		for (job->end = job->first;
-		     job->end < page->entry_count && batch->entry_count < count_max; job->end++) {
-			const struct entry *entry = &page->entries[job->end];
-
-			if (!is_plain_deletion(entry))
-				continue;
-			batch->entries[batch->entry_count++] = *entry;
-			bytes += tombstone_bytes(entry->key);
-		}
-		e = reserve_check_deletions(&job->stage,
-					    batch->entry_count > 1 ? NULL : batch->job.peer, bytes);
-		if (e != ERR_NO_SPACE || batch->entry_count <= 1)
-			return e;
+	batch->entry_count = 0;
+	arena_init(&scratch, 2 * KEY_ARENA_BYTES);
+	for (size_t i = 0; !e && i < job->count; i++) {
+		if (!early_survey_is_plain(&entries[i]))
+			continue;
+		batch->entries[batch->entry_count++] = entries[i];
+		arena_reset(&scratch);
+		e = early_survey_add_new_dots(engine->asking, &entries[i], &scratch, delta);
 	}
+	arena_fini(&scratch);
+	if (!e && delta->count &&
+	    count_intervals(now) + count_intervals(delta) > VECTOR_INTERVALS_MAX / 2)
+		return ERR_NO_SPACE;
+	return e;
 }
 
 static enum err prepare(struct job *base)
@@ -140,10 +187,9 @@ static enum err prepare(struct job *base)
 	batch->record = *peer_record_of(base->engine, &job->stage.peer);
 	if (asking->chain.revision)
 		peer_record_point(&batch->record, asking->chain);
-	batch->entries =
-		arena_calloc(&base->arena, page_of(job)->entry_count, sizeof(*batch->entries));
+	batch->entries = arena_calloc(&base->arena, job->count, sizeof(*batch->entries));
 	if (!batch->entries)
-		return fault(ERR_NOMEM, "a page of %zu keys", page_of(job)->entry_count);
+		return fault(ERR_NOMEM, "a page of %zu keys", job->count);
 	e = choose_entries(job);
 	batch->merged = batch->entry_count;
 	return e ? e : merge_job_prepare(batch);
@@ -161,9 +207,23 @@ static enum err run(struct job *base, struct space_apply *apply)
 	return e ? e : merge_job_run(base, apply);
 }
 
+static void handle_failure(struct early_job *job, struct asking *asking, enum err e)
+{
+	const struct reserve_tally *tally = &job->batch.merge.tally;
+
+	if (tally->refused.peak_bytes && job->count > 1) {
+		merge_entries(asking, job->batch.inbound, job->first, job->count / 2);
+		return;
+	}
+	if (tally->refused.peak_bytes && asking->peer)
+		reserve_refuse_step(asking->peer, asking->group, tally);
+	asking_abort(asking->engine, e);
+}
+
 static void done(struct job *base, enum err e)
 {
 	struct early_job *job = early_job_of(base);
+	struct inbound *inbound = job->batch.inbound;
 	struct engine *engine = base->engine;
 	struct asking *asking = engine->asking;
 
@@ -179,20 +239,21 @@ static void done(struct job *base, enum err e)
 	if (!ask_has(engine, job->batch.merge.session))
 		return;
 	if (e) {
-		asking_abort(engine, e);
+		handle_failure(job, asking, e);
 		return;
 	}
 	if (base->peer && job->batch.merge.written_count)
 		reserve_restart_pauses(base->peer, job->stage.group);
 	asking->moved_ms = engine_now(engine);
-	asking->done += job->end - job->first;
-	if (job->end < page_of(job)->entry_count)
-		early_merge_page(asking, job->batch.inbound, job->end);
+	asking->done += job->count;
+	if (job->first + job->count < inbound->message.as.session_page.entry_count)
+		merge_entries(asking, inbound, job->first + job->count, job->count);
 	else
 		asking_go_on(asking);
 }
 
-void early_merge_page(struct asking *asking, struct inbound *inbound, size_t first)
+static void merge_entries(struct asking *asking, struct inbound *inbound, size_t first,
+			  size_t count_max)
 {
 	static const struct job_steps steps = {.prepare = prepare,
 					       .overtaken = merge_job_reset,
@@ -208,11 +269,12 @@ void early_merge_page(struct asking *asking, struct inbound *inbound, size_t fir
 		return;
 	job->stage = asking->stage;
 	job->first = first;
+	job->count = MIN(inbound->message.as.session_page.entry_count - first, count_max);
 	batch = &job->batch;
 	batch->job.peer = asking->peer;
 	batch->inbound = inbound;
 	inbound->owners++;
-	batch->is_part = true;
+	batch->is_part = batch->is_first = true;
 	merge_job_init(batch, asking->group, &batch->sender);
 	batch->merge.session = asking->session;
 	batch->merge.takes_own_dots = true;
@@ -221,6 +283,26 @@ void early_merge_page(struct asking *asking, struct inbound *inbound, size_t fir
 		job_fail(&batch->job, e);
 	else
 		job_add(&batch->job);
+}
+
+void early_merge_page(struct asking *asking, struct inbound *inbound)
+{
+	const struct session_page *page = &inbound->message.as.session_page;
+	struct engine *engine = asking->engine;
+	enum err e;
+
+	if (asking->early.phase == EARLY_MERGING) {
+		merge_entries(asking, inbound, 0,
+			      engine->config.one_change ? 1 : page->entry_count);
+		return;
+	}
+	e = early_survey_add_page(asking, page);
+	asking->moved_ms = engine_now(engine);
+	asking->done += page->entry_count;
+	if (e)
+		asking_abort(engine, e);
+	else
+		asking_go_on(asking);
 }
 
 /* --- the record ------------------------------------------------------------------------------- */

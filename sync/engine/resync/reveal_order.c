@@ -20,7 +20,7 @@ struct order_loading {
 	const struct reveal_record *record;
 };
 
-static enum reveal_rank rank_of(const struct engine *engine, struct bytes key, bool deletes)
+enum reveal_rank reveal_rank_of(const struct engine *engine, struct bytes key, bool deletes)
 {
 	struct rules_key parts = scope_key(engine->stamper->scope, key);
 
@@ -77,7 +77,7 @@ static enum err classify(const struct order_loading *loading, const struct entry
 	e = effect_find_deletion(values[0], values[1], scratch, &step);
 	if (e)
 		return e;
-	change->rank = rank_of(engine, entry->key, step == DELETION_BEGINS);
+	change->rank = reveal_rank_of(engine, entry->key, step == DELETION_BEGINS);
 	if (!engine_has_controllers(engine) && !is_reversed)
 		return ERR_OK;
 	e = rank_protection(values, &state, scratch, change);

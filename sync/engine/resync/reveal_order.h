@@ -35,6 +35,8 @@ struct reveal_order {
 	struct stage_cursor cursor;
 };
 
+/* The rank of a change that protects nothing. */
+enum reveal_rank reveal_rank_of(const struct engine *engine, struct bytes key, bool deletes);
 /* Reads the next slice of the stage.  The order is complete when cursor.is_done is set. */
 enum err reveal_order_load(struct reveal_order *order, const struct stage *stage,
 			   const struct reveal_record *record);

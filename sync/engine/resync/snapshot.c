@@ -75,6 +75,7 @@ static enum err add_key(struct snapshot *snapshot, const struct keys_row *row, s
 	    !rules_covers(snapshot->scope->view.rules, bytes_of_string(snapshot->namespaces),
 			  row->key))
 		return ERR_OK;
+	snapshot->live_bytes += row->key.size + meta.state.size + (row->live ? row->value.size : 0);
 	e = entry_hash(snapshot->engine, &snapshot->counted, &key, arena, &hash);
 	if (!e && !arena_copy(&snapshot->arena, row->key, &kept))
 		e = fault(ERR_NOMEM, "the keys of a comparison");

@@ -2,7 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # reserve.sh [own|pair|disk|etcd]... : a site that outgrows its hub is stalled and named, while another site and the
-# clients of the twins go on. The site continues when it has shrunk. The arguments say what limits the hub.
+# clients of the twins continue. The site continues too when it has shrunk. The arguments say what limits the hub.
+# SMALLER=1 makes the site's objects smaller instead of deleting them, so the hub has to merge them in steps.
+# COMPACT=1 compacts the hub between those steps, instead of waiting until it does so itself. etcd always needs that.
 # OLD_KEDGE=PROGRAM runs the sites with that release.
 # Ends with "N passed, N failed"; exit 77 = etcd cannot be built, or there are no mount namespaces.
 set -u
@@ -46,7 +48,8 @@ prepare_hub() {
 		mount -t tmpfs -o size=64m,mode=700 none "$work/$hub" || skip "cannot mount a tmpfs"
 		trap 'umount -l "$work/disk"; servers_end' EXIT
 		;;
-	etcd) etcd_start store "$etcd_bin" --quota-backend-bytes "$quota" ;;
+	# A compaction copies the large values beside the keys of one batch. By default, that would double this small file.
+	etcd) etcd_start store "$etcd_bin" --quota-backend-bytes "$quota" --compaction-batch-limit 2 ;;
 	esac
 }
 
@@ -75,6 +78,41 @@ check_stall() { # ROUND
 	check "$kind: the stalled site receives" has_entry site "down-$1" down
 }
 
+put_junk() { # COUNT BYTES
+	head -c "$2" /dev/urandom >"$work/value"
+	for i in $(seq -f %03g "$1"); do
+		ctl "${ports[$big]}" put "$prefix/junk-$i" <"$work/value" >/dev/null || die "the site refuses a write"
+	done
+}
+
+junk_in_twin() { ctl "$cloud_port" get --prefix "/sites/$big$prefix/junk-" "$@"; } # FLAG...
+twin_is_partial() { ask "$hub" "any(.sites[]; .site == \"$big\" and .\"partial-twin\") == $1" status; } # true|false
+
+after_compaction() { # COMMAND...
+	if [[ -n ${COMPACT:-} || $kind = etcd ]]; then
+		ctl "$cloud_port" compaction --physical "$(ctl "$cloud_port" get / -w json | jq .header.revision)" >/dev/null 2>&1
+		sleep 1
+	fi
+	"$@"
+}
+
+# The site keeps the objects that its twin has. Their new versions do not fit beside the old ones.
+make_objects_smaller() {
+	local count
+	count=$(junk_in_twin --limit 1 --keys-only -w json | jq .count)
+	ctl "${ports[$big]}" del --range "$prefix/junk-$(printf %03d $((count + 1)))" "$prefix/junk." >/dev/null
+	put_junk "$count" 200000
+	patience=330 check "$kind: the hub takes the first step" after_compaction twin_is_partial true
+	crash "$hub"
+	start_hub
+	name=$quiet check "$kind: a twin accepts writes between the steps" cloud between a=down
+	patience=900 check "$kind: the site continues when its objects are smaller" after_compaction is_even "$big"
+	check "$kind: the twin is whole again" twin_is_partial false
+	check "$kind: the twin has the site's values" cmp <(junk_in_twin --print-value-only) \
+		<(ctl "${ports[$big]}" get --prefix "$prefix/junk-" --print-value-only)
+	check "$kind: there is no conflict" ask "$big" '.conflicts == []' conflicts list
+}
+
 servers_begin
 for kind in "${@:-own}"; do
 	hub=$kind big=big-$kind quiet=quiet-$kind name=big-$kind
@@ -83,16 +121,17 @@ for kind in "${@:-own}"; do
 	start_site "$big"
 	start_site "$quiet"
 	site kept a=kept
-	head -c 500000 /dev/urandom >"$work/value"
-	for i in $(seq 140); do
-		ctl "${ports[$big]}" put "$prefix/junk-$i" <"$work/value" >/dev/null || die "the site refuses a write"
-	done
+	put_junk 140 500000
 	check_stall 1
-	crash "$hub"
-	start_hub
-	check_stall 2
-	ctl "${ports[$big]}" del --prefix "$prefix/junk-" >/dev/null
-	patience=330 check "$kind: the site continues when it has shrunk" is_even "$big"
+	if [ -n "${SMALLER:-}" ]; then
+		make_objects_smaller
+	else
+		crash "$hub"
+		start_hub
+		check_stall 2
+		ctl "${ports[$big]}" del --prefix "$prefix/junk-" >/dev/null
+		patience=330 check "$kind: the site continues when it has shrunk" is_even "$big"
+	fi
 	site later a=later
 	check "$kind: its later writes arrive" has_entry cloud later later
 	check "$kind: the stall ends" stall_is "$hub" "$big" null

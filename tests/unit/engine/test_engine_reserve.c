@@ -1,183 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_reserve.c - a hub stalls the site that would fill it, and no other. */
-#include "sync/engine/peer/reserve.h"
-
-#include "sync/engine/gate/gate.h"
-#include "sync/engine/peer/twin_state.h"
-#include "sync/engine/resync/asking.h"
-#include "tests/unit/engine/engine_rig.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
-
-#include <cmocka.h>
-
-#define SITES 2
-#define BIG 0 /* the site that grows */
-#define QUIET 1
-#define HUB(site) ((site) + SITES)
-#define QUOTA_BYTES (8 * (int64_t)MIB)
-#define RESERVE_BYTES (QUOTA_BYTES / 4)
-#define VALUE_BYTES (64 * KIB)
-#define TOO_MANY 200 /* values */
-#define PAUSE_S_MAX 300
-
-static struct engine_rig rig;
-static int64_t quota_bytes;
-static int64_t free_bytes_min;
-
-static bool read_headroom(void *context, struct headroom *ret_room)
-{
-	(void)context;
-	*ret_room = store_headroom(rig.hub.store);
-	ret_room->free_bytes = quota_bytes - ret_room->used_bytes;
-	return true;
-}
-
-static int64_t free_bytes(void)
-{
-	return quota_bytes - store_headroom(rig.hub.store).used_bytes;
-}
-
-static void pass_seconds(int seconds)
-{
-	for (int i = 0; i < seconds; i++) {
-		rig.now_ms += 1000;
-		for (size_t site = 0; site < rig.site_count; site++)
-			engine_tick(rig.sites[site].engine);
-		for (int steps = 0; rig_step(&rig); steps++) {
-			assert_in_range(steps, 0, 100000);
-			free_bytes_min = MIN(free_bytes_min, free_bytes());
-		}
-	}
-}
-
-static void connect_all(void)
-{
-	rig.link_count = 0;
-	for (size_t site = 0; site < SITES; site++)
-		rig_connect(&rig, site, HUB(site));
-	pass_seconds(2);
-}
-
-static void restart_hub(void)
-{
-	for (size_t site = 0; site < SITES; site++)
-		rig_disconnect(&rig, site, HUB(site));
-	rig_hub_stop(&rig);
-	rig_hub_start(&rig);
-	connect_all();
-}
-
-static void begin(bool one_change)
-{
-	free_bytes_min = quota_bytes = QUOTA_BYTES;
-	rig_new_twin(&rig, SITES, SITES);
-	rig_hub_stop(&rig);
-	for (size_t site = 0; site < SITES; site++) {
-		rig.sites[HUB(site)].config.host.headroom = read_headroom;
-		rig.sites[HUB(site)].config.one_change = one_change;
-		rig.sites[HUB(site)].config.hold_revisions =
-			1; /* The store's own quota is larger. */
-	}
-	rig_hub_start(&rig);
-}
-
-static int end(void **state)
-{
-	(void)state;
-	rig_free(&rig);
-	return 0;
-}
-
-/* The site's peer at the hub, and the hub's peer at the site. */
-static struct engine_peer *at_hub(size_t site)
-{
-	return rig.links[2 * site + 1].peer;
-}
-
-static struct engine_peer *at_site(size_t site)
-{
-	return rig.links[2 * site].peer;
-}
-
-static const char *key_of(int number)
-{
-	static char key[64];
-
-	snprintf(key, sizeof(key), "/registry/configmaps/shop/c%04d", number);
-	return key;
-}
-
-static void put(size_t site, int number, size_t bytes)
-{
-	static char value[VALUE_BYTES + 1];
-	static unsigned version;
-
-	memset(value, 'x', bytes);
-	value[snprintf(value, bytes, "%08u", version++)] = 'x';
-	value[bytes] = 0;
-	rig_put(&rig.sites[site], key_of(number), value);
-}
-
-static void create(int first, int count)
-{
-	for (int i = first; i < first + count; i++)
-		put(BIG, i, VALUE_BYTES);
-}
-
-static void delete_keys(int first, int count)
-{
-	for (int i = first; i < first + count; i++)
-		rig_delete(&rig.sites[BIG], key_of(i));
-}
-
-static void compact_hub(void)
-{
-	pass_seconds(1);
-	rig_compact(&rig.sites[HUB(BIG)]);
-}
-
-static bool is_even(const struct engine_peer *peer)
-{
-	struct peer_status status;
-
-	engine_peer_status(peer, &status);
-	return status.is_even;
-}
-
-static void expect_in_sync(size_t site)
-{
-	assert_false(reserve_is_refusing(at_hub(site)));
-	assert_true(is_even(at_hub(site)) && is_even(at_site(site)));
-	rig_expect_same(&rig.sites[site], &rig.sites[HUB(site)]);
-}
-
-static void expect_only_big_stalled(void)
-{
-	assert_true(reserve_is_refusing(at_hub(BIG)));
-	assert_false(is_even(at_hub(BIG)) || is_even(at_site(BIG)));
-	assert_true(free_bytes() > RESERVE_BYTES / 3);
-	put(QUIET, 1, KIB);
-	put(HUB(QUIET), 2, KIB);
-	put(HUB(BIG), 9999, KIB);
-	pass_seconds(2);
-	expect_in_sync(QUIET);
-	assert_non_null(rig_get(&rig.sites[BIG], key_of(9999)));
-}
-
-static void stall_by_new_objects(bool one_change)
-{
-	begin(one_change);
-	connect_all();
-	create(0, TOO_MANY);
-	pass_seconds(2);
-	expect_only_big_stalled();
-}
+#include "tests/unit/engine/reserve_rig.h"
 
 static void test_a_growing_site_stalls_alone_until_there_is_room(void **state)
 {
@@ -248,8 +71,15 @@ static void test_a_steady_site_never_stalls_in_a_hub_that_is_compacted(void **st
 	expect_only_big_stalled();
 }
 
+static int64_t newest_write_of_hub(void)
+{
+	return atomic_load(&rig.sites[HUB(BIG)].engine->stamper->written[GROUP_CORE]);
+}
+
 static void test_a_first_resync_that_does_not_fit_waits_until_the_site_shrinks(void **state)
 {
+	int64_t before;
+
 	(void)state;
 	begin(false);
 	create(0, TOO_MANY);
@@ -259,8 +89,10 @@ static void test_a_first_resync_that_does_not_fit_waits_until_the_site_shrinks(v
 	put(BIG, 0, VALUE_BYTES); /* This staged key is fetched again before the deletions. */
 	delete_keys(40, TOO_MANY - 40);
 	quota_bytes -= MIB;
+	before = newest_write_of_hub();
 	pass_seconds(PAUSE_S_MAX);
 	expect_in_sync(BIG);
+	assert_int_equal(newest_write_of_hub(), before); /* It needed no early merge. */
 }
 
 static void test_restarts_give_a_stalled_site_no_more_room(void **state)
@@ -305,56 +137,21 @@ static void test_a_report_of_fewer_keys_ends_the_pause(void **state)
 	expect_in_sync(BIG);
 }
 
-static enum twin_state twin_state(void)
+static void test_a_report_of_fewer_bytes_ends_the_pause(void **state)
 {
-	return twin_state_of(rig.sites[HUB(BIG)].engine);
-}
+	struct health health = {.keys = TOO_MANY, .quota_used_bytes = TOO_MANY * VALUE_BYTES};
 
-static bool twin_has(int number)
-{
-	struct arena arena;
-	struct apply_row row;
-
-	arena_init(&arena, MIB);
-	assert_false(gate_read_row(rig.sites[HUB(BIG)].engine, bytes_of_string(key_of(number)),
-				   &arena, &row));
-	arena_fini(&arena);
-	return row.live;
-}
-
-static void expect_in_sync_after_compactions(void)
-{
-	for (int i = 0; i < 30 && !(is_even(at_hub(BIG)) && is_even(at_site(BIG))); i++) {
-		compact_hub();
-		pass_seconds(20);
-	}
-	expect_in_sync(BIG);
-	assert_int_equal(twin_state(), TWIN_WHOLE);
-	assert_int_equal(rig_count_staged(&rig.sites[HUB(BIG)]), 0);
-	assert_in_range(free_bytes_min, quota_bytes / 16, quota_bytes);
-}
-
-static const char *long_key_of(int number)
-{
-	static char key[256];
-
-	snprintf(key, sizeof(key), "/registry/configmaps/shop/%0200d", number);
-	return key;
-}
-
-/* Their tombstones are larger than the space that is left. */
-static int fill_with_small_objects(bool one_change)
-{
-	int count = 0;
-
-	begin(one_change);
-	connect_all();
-	quota_bytes = MIB;
-	for (; free_bytes() > quota_bytes * 3 / 10; pass_seconds(1))
-		for (int i = 0; i < 20; i++)
-			rig_put(&rig.sites[BIG], long_key_of(count++), "x");
-	expect_in_sync(BIG);
-	return count;
+	(void)state;
+	stall_by_new_objects(false);
+	pass_seconds(250); /* The longest pause has begun. */
+	reserve_receive_health(at_hub(BIG), &health);
+	for (int i = 0; i < TOO_MANY; i++)
+		put(BIG, i, 16);
+	pass_seconds(20);
+	assert_true(reserve_is_pausing(at_hub(BIG), GROUP_CORE));
+	health.quota_used_bytes = MIB;
+	reserve_receive_health(at_hub(BIG), &health);
+	assert_false(reserve_is_pausing(at_hub(BIG), GROUP_CORE));
 }
 
 static void test_deletions_in_windows_wait_for_compactions(void **state)
@@ -383,11 +180,7 @@ static void test_deletions_in_a_resync_wait_for_compactions(void **state)
 		rig_disconnect(&rig, BIG, HUB(BIG));
 		for (int i = 0; i < count; i++)
 			rig_delete(&rig.sites[BIG], long_key_of(i));
-		rig.sites[BIG].engine->config.hold_revisions = 1;
-		pass_seconds(2);
-		rig_compact(&rig.sites[BIG]);
-		rig_disconnect(&rig, QUIET, HUB(QUIET));
-		connect_all();
+		reconnect_without_log();
 		pass_seconds(60);
 		assert_int_equal(twin_state(), TWIN_PARTIAL);
 		expect_in_sync_after_compactions();
@@ -421,7 +214,7 @@ static bool recreate_before_early_merge(struct rig_link *link, struct bytes mess
 	(void)link;
 	(void)message;
 	if (twin_state() == TWIN_PARTIAL || !rig.sites[HUB(BIG)].engine->asking ||
-	    !rig.sites[HUB(BIG)].engine->asking->early.has_begun)
+	    rig.sites[HUB(BIG)].engine->asking->early.phase != EARLY_MERGING)
 		return false;
 	rig.spy = NULL;
 	put(BIG, 1, KIB);
@@ -444,16 +237,14 @@ static void test_an_early_deletion_spares_an_object_that_was_created_again(void 
 /* Without the hub's dots, the two sides would differ although they have the same writes. */
 static void test_early_deletions_are_writes_of_the_hub(void **state)
 {
-	const struct engine *hub;
 	int64_t before;
 
 	(void)state;
 	stall_by_new_objects(false);
-	hub = rig.sites[HUB(BIG)].engine;
-	before = atomic_load(&hub->stamper->written[GROUP_CORE]);
+	before = newest_write_of_hub();
 	delete_keys(0, TOO_MANY - 40);
 	pass_seconds(PAUSE_S_MAX);
-	assert_true(atomic_load(&hub->stamper->written[GROUP_CORE]) > before);
+	assert_true(newest_write_of_hub() > before);
 }
 
 static void test_a_few_deletions_leave_the_twin_of_a_stalled_site_whole(void **state)
@@ -479,6 +270,7 @@ int main(void)
 		TEST(test_restarts_give_a_stalled_site_no_more_room),
 		TEST(test_a_stalled_site_causes_little_traffic_and_no_notices),
 		TEST(test_a_report_of_fewer_keys_ends_the_pause),
+		TEST(test_a_report_of_fewer_bytes_ends_the_pause),
 		TEST(test_deletions_in_windows_wait_for_compactions),
 		TEST(test_deletions_in_a_resync_wait_for_compactions),
 		TEST(test_a_site_that_has_replaced_its_data_continues),

@@ -108,6 +108,19 @@ static void test_shrinking_takes_a_third_of_the_reserve_until_a_compaction(void 
 	assert_true(try_write(&growth, &room, MB, 2 * MB));
 }
 
+static void test_a_site_that_has_used_its_share_can_still_shrink_slowly(void **state)
+{
+	struct headroom room = room_with(RESERVE_BYTES);
+	struct growth growth = {0};
+
+	(void)state;
+	write_until_refused(&growth, &room, 0);
+	assert_false(growth_awaits_compaction(&growth, &room));
+	write_until_refused(&growth, &room, MB + 1);
+	assert_in_range(room.free_bytes, RESERVE_BYTES * 63 / 100, RESERVE_BYTES * 65 / 100);
+	assert_true(growth_awaits_compaction(&growth, &room));
+}
+
 static void test_only_a_full_hub_admits_more_than_is_free(void **state)
 {
 	struct headroom almost_full = room_with(MB / 2), full = room_with(0);
@@ -181,6 +194,7 @@ int main(void)
 		cmocka_unit_test(test_creating_and_deleting_counts_as_growth),
 		cmocka_unit_test(test_a_compaction_ends_history_but_not_live_growth),
 		cmocka_unit_test(test_shrinking_takes_a_third_of_the_reserve_until_a_compaction),
+		cmocka_unit_test(test_a_site_that_has_used_its_share_can_still_shrink_slowly),
 		cmocka_unit_test(test_only_a_full_hub_admits_more_than_is_free),
 		cmocka_unit_test(test_a_record_keeps_the_growth),
 		cmocka_unit_test(test_writes_count_until_etcd_reports_them),

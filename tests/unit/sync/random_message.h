@@ -271,6 +271,7 @@ static inline void random_opened(struct session_opened *opened)
 		.session = random_number(63),
 		.answer = random_next(),
 		.is_scanning = random_below(2),
+		.live_bytes = random_number(63),
 		.incarnation = (uint32_t)random_number(32),
 		.revision = (int64_t)random_number(40),
 		.chain = random_point(random_number(40)),
@@ -561,7 +562,7 @@ static inline bool same_opened(const struct session_opened *a, const struct sess
 	       a->is_scanning == b->is_scanning && a->incarnation == b->incarnation &&
 	       a->revision == b->revision && vector_equal(&a->vector, &b->vector) &&
 	       same_point(&a->chain, &b->chain) && a->key_count == b->key_count &&
-	       !memcmp(a->root, b->root, STATE_HASH_BYTES);
+	       a->live_bytes == b->live_bytes && !memcmp(a->root, b->root, STATE_HASH_BYTES);
 }
 
 static inline bool same_refuse(const struct refuse *a, const struct refuse *b)
