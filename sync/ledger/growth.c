@@ -112,6 +112,16 @@ bool growth_admits(const struct growth *growth, const struct headroom *room,
 	       unstaged.free_bytes / GROWTH_SHARE;
 }
 
+bool growth_admits_in_steps(const struct growth *growth, const struct headroom *room,
+			    int64_t net_bytes)
+{
+	int64_t left_bytes = room->free_bytes - net_bytes;
+	int64_t taken_bytes = MIN(net_bytes, reserve_bytes(room) - left_bytes); /* of the reserve */
+
+	return taken_bytes <= 0 ||
+	       current(*growth, room).live_bytes + taken_bytes <= left_bytes / GROWTH_SHARE;
+}
+
 bool growth_awaits_compaction(const struct growth *growth, const struct headroom *room)
 {
 	struct growth now = current(*growth, room);

@@ -57,6 +57,9 @@ bool growth_shrinks(struct growth_change change);
 bool growth_is_limited(const struct headroom *room);
 bool growth_admits(const struct growth *growth, const struct headroom *room,
 		   const struct growth_request *request);
+/* Whether a twin may grow by net_bytes in many small changes, with compactions between them. */
+bool growth_admits_in_steps(const struct growth *growth, const struct headroom *room,
+			    int64_t net_bytes);
 /* Whether the site's uncompacted writes leave too little of its shares for a large step. */
 bool growth_awaits_compaction(const struct growth *growth, const struct headroom *room);
 /* `room` is from before the change. */

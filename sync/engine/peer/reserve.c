@@ -265,11 +265,10 @@ bool reserve_is_worth_deleting_early(const struct engine_peer *peer, enum group 
 	       resync_request(peer->engine, freed_bytes, 0).peak_bytes >= stage.peak_bytes;
 }
 
-/* Each step begins with a download of all differences, so small steps would multiply the traffic. */
+/* Each step first downloads all differences, so small steps would multiply the traffic. */
 enum err reserve_check_net_change(const struct stage *stage, int64_t net_bytes, size_t staged_bytes)
 {
-	struct growth_request request = merge_request(
-		stage->engine, (struct growth_change){.written_bytes = MAX(net_bytes, 0)});
+	struct growth_change net = {.written_bytes = net_bytes};
 	struct growth growth;
 	struct headroom room;
 	enum err e = load_growth(stage->engine, &stage->peer, &growth);
@@ -278,8 +277,11 @@ enum err reserve_check_net_change(const struct stage *stage, int64_t net_bytes, 
 		return e;
 	if (!read_room(stage->engine, &room) || growth_awaits_compaction(&growth, &room))
 		return ERR_NO_SPACE;
-	request.staged_bytes = MIN((int64_t)staged_bytes, request.peak_bytes);
-	return net_bytes <= 0 || growth_admits(&growth, &room, &request) ? ERR_OK : ERR_NO_SPACE;
+	room.used_bytes -= (int64_t)staged_bytes;
+	room.free_bytes += (int64_t)staged_bytes;
+	return growth_admits_in_steps(&growth, &room, in_store(stage->engine, net).written_bytes)
+		       ? ERR_OK
+		       : ERR_NO_SPACE;
 }
 
 bool reserve_step_fits(const struct engine *engine, struct growth_change change)

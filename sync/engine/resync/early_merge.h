@@ -2,10 +2,10 @@
 /* early_merge.h - merges a site's keys into its twin in steps if the full resync does not fit.
  *
  * A resync stages all differences before it merges any, so it cannot use the space that it will
- * free.  If the hub's reserve refuses a resync, the hub therefore merges single keys, as fast as its
- * compactions allow.  It takes all keys if the resulting twin fits.  Otherwise it takes only the
- * deletions, if they free more than the resync has asked for.  A later resync brings the rest, and
- * the twin is partial until then (twin_state.h).
+ * free.  If the hub's reserve refuses a resync, the hub therefore merges single keys, as fast as
+ * its compactions allow.  It takes all keys if the resulting twin fits.  Otherwise it takes only
+ * the deletions, if they free more than the resync has asked for.  A later resync brings the rest,
+ * and the twin is partial until then (twin_state.h).
  *
  * The hub cannot adopt the site's vector yet.  With each key, it adopts only the dots of that key's
  * state (early_survey.h).  Those do not explain what the merge removes, so each row also gets a dot

@@ -121,6 +121,23 @@ static void test_a_site_that_has_used_its_share_can_still_shrink_slowly(void **s
 	assert_true(growth_awaits_compaction(&growth, &room));
 }
 
+static void test_the_forecast_for_small_steps_matches_their_admission(void **state)
+{
+	(void)state;
+	for (int64_t free_bytes = 100 * MB; free_bytes < QUOTA_BYTES; free_bytes *= 2) {
+		struct headroom before = room_with(free_bytes), room = before;
+		struct growth growth = {0};
+		int64_t bytes;
+
+		write_until_refused(&growth, &room, 0);
+		bytes = free_bytes - room.free_bytes;
+		assert_true(growth_admits_in_steps(&(struct growth){0}, &before, bytes - MB));
+		assert_false(growth_admits_in_steps(&(struct growth){0}, &before, bytes + 2 * MB));
+		assert_false(growth_admits_in_steps(&growth, &room, 2 * MB));
+		assert_true(growth_admits_in_steps(&growth, &room, 0));
+	}
+}
+
 static void test_only_a_full_hub_admits_more_than_is_free(void **state)
 {
 	struct headroom almost_full = room_with(MB / 2), full = room_with(0);
@@ -195,6 +212,7 @@ int main(void)
 		cmocka_unit_test(test_a_compaction_ends_history_but_not_live_growth),
 		cmocka_unit_test(test_shrinking_takes_a_third_of_the_reserve_until_a_compaction),
 		cmocka_unit_test(test_a_site_that_has_used_its_share_can_still_shrink_slowly),
+		cmocka_unit_test(test_the_forecast_for_small_steps_matches_their_admission),
 		cmocka_unit_test(test_only_a_full_hub_admits_more_than_is_free),
 		cmocka_unit_test(test_a_record_keeps_the_growth),
 		cmocka_unit_test(test_writes_count_until_etcd_reports_them),
