@@ -15,7 +15,7 @@ static const char *const texts[NOTICE_KINDS] = {
 	[NOTICE_SESSION_DONE] = "sync: full resync completed",
 	[NOTICE_SESSION_BROKEN] = "sync: full resync was interrupted; the next one continues it",
 	[NOTICE_REVEAL_FAILED] = "sync: cannot write the rest of a full resync; trying again",
-	[NOTICE_NO_ROOM] = "sync: not enough disk space or quota; the full resync waits for room",
+	[NOTICE_NO_ROOM] = "sync: not enough disk space or quota; the full resync waits for space",
 	[NOTICE_BARRIER] =
 		"sync: the positions of other peers are invalid; each needs a full resync",
 	[NOTICE_WILDCARD_RELAYED] =

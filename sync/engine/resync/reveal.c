@@ -7,7 +7,6 @@
 #include "sync/engine/resync/rollback.h"
 
 #define ARENA_BYTES (4 * (size_t)KEY_ARENA_BYTES) /* for the entries and what the gates read */
-#define TWIN_BYTES_MAX MIB			  /* in one commit, for which other twins wait */
 #define RESUMED_SESSION 1			  /* No resync has this number. */
 
 static struct revealing *revealing_of(struct job *job)
@@ -62,7 +61,7 @@ static size_t choose_keys(struct revealing *reveal)
 	const struct engine *engine = reveal->stage.engine;
 	const struct ordered_change *keys = reveal->order.keys;
 	bool is_twin = !engine_has_controllers(engine);
-	size_t bytes_max = is_twin ? TWIN_BYTES_MAX : REVEAL_BYTES_MAX;
+	size_t bytes_max = is_twin ? REVEAL_TWIN_BYTES_MAX : REVEAL_BYTES_MAX;
 	size_t count_max = is_twin ? engine->config.page_keys : engine->config.reveal_keys;
 	size_t count = 0, bytes = 0;
 

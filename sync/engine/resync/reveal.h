@@ -21,6 +21,7 @@
 #include "sync/engine/internal.h"
 
 #define REVEAL_BYTES_MAX (16 * MIB) /* in one commit, which needs several copies in memory */
+#define REVEAL_TWIN_BYTES_MAX MIB /* in one commit, for which other twins wait */
 #define REVEAL_KEYS_MAX 16384
 
 /* Reveals the stage of a resync that has nothing left to fetch, and ends that resync. */

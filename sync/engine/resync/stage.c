@@ -41,6 +41,9 @@ static enum err check_room(const struct engine *engine, int64_t bytes)
 {
 	struct store *store = engine->store;
 
+	/* A hub's reserve covers its disk too, and only its refusal leads to an early merge. */
+	if (engine->config.host.headroom && !engine_has_controllers(engine))
+		return store_room_for(store, MIN(bytes, (int64_t)REVEAL_TWIN_BYTES_MAX));
 	/* A full database refuses the writes of clients.  A small resync passes anyway, because it
 	 * may bring the deletions that make room.  At a hub, reserve.h guards the quota. */
 	if (!engine->config.host.headroom && bytes > QUOTA_EXEMPT_BYTES &&
