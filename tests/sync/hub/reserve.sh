@@ -101,7 +101,7 @@ make_objects_smaller() {
 	local count
 	count=$(junk_in_twin --limit 1 --keys-only -w json | jq .count)
 	ctl "${ports[$big]}" del --range "$prefix/junk-$(printf %03d $((count + 1)))" "$prefix/junk." >/dev/null
-	put_junk "$count" 200000
+	put_junk "$count" $((junk_bytes * 2 / 5))
 	patience=330 check "$kind: the hub takes the first step" after_compaction twin_is_partial true
 	crash "$hub"
 	start_hub
@@ -121,7 +121,9 @@ for kind in "${@:-own}"; do
 	start_site "$big"
 	start_site "$quiet"
 	site kept a=kept
-	put_junk 140 500000
+	# etcd stores each object twice. Larger ones would fragment its small file by more than the reserve.
+	[ "$kind" = etcd ] && junk_bytes=125000 || junk_bytes=500000
+	put_junk 140 "$junk_bytes"
 	check_stall 1
 	if [ -n "${SMALLER:-}" ]; then
 		make_objects_smaller
