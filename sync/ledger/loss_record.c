@@ -51,7 +51,8 @@ static struct actor doubt_actor(struct actor actor)
 }
 
 /* One interval for each actor is enough, because doubting too much only lists more values. */
-static enum err mark_doubted(const struct vector *doubted, struct vector *vector)
+enum err loss_record_mark_doubted(const struct vector *doubted, const struct site *site,
+				  struct vector *vector)
 {
 	enum err e = ERR_OK;
 
@@ -60,8 +61,9 @@ static enum err mark_doubted(const struct vector *doubted, struct vector *vector
 		const struct actor actor = doubt_actor(doubted->entries[i].actor);
 
 		assert(revisions->count); /* A vector has no empty entries. */
-		e = vector_add(vector, &actor, revisions->intervals[0].first,
-			       revset_last(revisions));
+		if (!site || !memcmp(&doubted->entries[i].actor.site, site, SITE_BYTES))
+			e = vector_add(vector, &actor, revisions->intervals[0].first,
+				       revset_last(revisions));
 	}
 	return e;
 }
@@ -104,7 +106,7 @@ enum err loss_record_apply(const struct loss_record *record, const struct vector
 	if (!e)
 		e = vector_subtract(&doubted, theirs);
 	if (!e)
-		e = mark_doubted(&doubted, vector);
+		e = loss_record_mark_doubted(&doubted, NULL, vector);
 	vector_fini(&lost);
 	vector_fini(&doubted);
 	return e;

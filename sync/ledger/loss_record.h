@@ -45,6 +45,9 @@ enum err loss_record_apply(const struct loss_record *record, const struct vector
  * treats its database like one that has returned, until it has adopted them from its peer again. */
 enum err loss_record_forget_doubts(struct loss_record *record, const struct vector *own,
 				   const struct vector *vector);
+/* Adds the marks of the doubted writes to the vector.  If `site` is not NULL, only its writes count. */
+enum err loss_record_mark_doubted(const struct vector *doubted, const struct site *site,
+				  struct vector *vector);
 /* Whether the vector marks the dot as doubted. */
 bool loss_record_is_doubted(const struct vector *vector, const struct dot *dot);
 

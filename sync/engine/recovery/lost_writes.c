@@ -2,6 +2,7 @@
 #include "sync/engine/recovery/lost_writes.h"
 
 #include "sync/engine/recovery/recovery.h"
+#include "sync/engine/resync/snapshot.h"
 #include "sync/ledger/loss_record.h"
 
 static enum err correct_base(struct space_apply *apply, enum group group,
@@ -78,4 +79,60 @@ enum err lost_writes_tell(struct engine *engine, enum group group, struct vector
 	loss_record_fini(&record);
 	arena_fini(&arena);
 	return e;
+}
+
+/* --- lost values that no repair has recorded -------------------------------------------------- */
+
+struct doubt_job {
+	struct job job;
+	enum group group;
+	struct clock_step step;
+};
+
+static enum err put_doubts(struct job *base, struct space_apply *apply)
+{
+	struct doubt_job *job = container_of(base, struct doubt_job, job);
+
+	job->step.first = space_revision(apply);
+	job->step.last = job->step.first - 1;
+	return clock_put_step(apply, job->group, &job->step);
+}
+
+/* After a failure, the next resync tries again. */
+static void doubts_done(struct job *base, enum err e)
+{
+	struct doubt_job *job = container_of(base, struct doubt_job, job);
+
+	if (e)
+		return;
+	e = clock_step(&base->engine->clock, job->group, &job->step);
+	base->engine->clock_versions[job->group]++;
+	if (e)
+		engine_die(base->engine, e);
+	else if (base->peer && !base->peer->answering)
+		base->peer->has_open = true;
+}
+
+static void doubts_fini(struct job *base)
+{
+	vector_fini(&container_of(base, struct doubt_job, job)->step.delta);
+}
+
+void lost_writes_doubt(const struct snapshot *snapshot, struct engine_peer *asker)
+{
+	static const struct job_steps steps = {
+		.run = put_doubts, .done = doubts_done, .fini = doubts_fini};
+	struct doubt_job *job = job_new(snapshot->engine, &steps, sizeof(*job));
+	enum err e;
+
+	if (!job)
+		return;
+	job->job.peer = asker;
+	job->group = snapshot->group;
+	e = loss_record_mark_doubted(&snapshot->unreceived, &snapshot->engine->clock.self.site,
+				     &job->step.delta);
+	if (e)
+		job_fail(&job->job, e);
+	else
+		job_add(&job->job);
 }

@@ -19,4 +19,11 @@ enum err lost_writes_put(const struct engine *engine, struct space_apply *apply,
 enum err lost_writes_tell(struct engine *engine, enum group group, struct vector *told,
 			  struct vector *ret_news);
 
+struct snapshot;
+
+/* Marks this server's writes that the snapshot's peer lacks as doubted.  The repair of a pair's
+ * member cannot do that for lost values, because both members must keep the same records.  If
+ * `asker` is not NULL, its resync is answered again when the marks are durable. */
+void lost_writes_doubt(const struct snapshot *snapshot, struct engine_peer *asker);
+
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* answer_open.c - pins and scans the revision that a peer's full resync compares with. */
 #include "sync/engine/incarnation/horizon.h"
+#include "sync/engine/recovery/lost_writes.h"
 #include "sync/engine/recovery/recovery.h"
 #include "sync/engine/resync/answer.h"
 #include "sync/engine/resync/cover.h"
@@ -118,6 +119,11 @@ static enum err report(struct engine_peer *peer)
 		answering_is_scanned(answering) ||
 		(peer->open.takes_progress && engine_now(peer->engine) >= answering->report_due_ms);
 
+	if (answering->snapshot->has_lost_write) {
+		lost_writes_doubt(answering->snapshot, peer);
+		answer_close(peer);
+		return ERR_OK;
+	}
 	return is_due && peer->is_ready && horizon_open(peer) ? send_opened(peer) : ERR_OK;
 }
 

@@ -9,6 +9,7 @@
  *
  * Both sides scan their pinned revisions at the same time.  This side must pin after the peer.
  * Otherwise, it could miss a key that it created and that the peer deleted in between. */
+#include "sync/engine/recovery/lost_writes.h"
 #include "sync/engine/recovery/recovery.h"
 #include "sync/engine/resync/asking.h"
 #include "sync/engine/resync/cover.h"
@@ -237,6 +238,8 @@ static enum err begin_comparing(struct asking *asking)
 
 	if (e)
 		return e;
+	if (asking->mine->has_lost_write) /* This resync may replace the placeholder. */
+		lost_writes_doubt(asking->mine, NULL);
 	asking->has_begun = true;
 	asking->moved_ms = engine_now(asking->engine);
 	/* Different roots prove nothing yet, because one side may keep those keys to itself. */

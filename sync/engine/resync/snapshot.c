@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/engine/resync/snapshot.h"
 
+#include "sync/ledger/loss_record.h"
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -50,6 +51,17 @@ static bool is_nothing(const struct snapshot *snapshot, const struct keys_row *r
 	return true;
 }
 
+static bool is_unmarked_loss(const struct snapshot *snapshot, const struct keys_row *row)
+{
+	const struct dot write = {
+		identity_actor_at(snapshot->engine->stamper->identity, row->visible_revision),
+		row->visible_revision};
+
+	return !memcmp(&write.actor.site, &snapshot->engine->clock.self.site, SITE_BYTES) &&
+	       vector_has(&snapshot->unreceived, &write) &&
+	       !loss_record_is_doubted(&snapshot->vector, &write);
+}
+
 static enum err add_key(struct snapshot *snapshot, const struct keys_row *row, struct arena *arena)
 {
 	const struct apply_row key = {
@@ -71,6 +83,7 @@ static enum err add_key(struct snapshot *snapshot, const struct keys_row *row, s
 	if (e)
 		return e;
 	note_row(snapshot, row, meta.tag);
+	snapshot->has_lost_write |= row->is_lost && is_unmarked_loss(snapshot, row);
 	if (row->is_lost || is_nothing(snapshot, row, &meta) ||
 	    !rules_covers(snapshot->scope->view.rules, bytes_of_string(snapshot->namespaces),
 			  row->key))
@@ -186,6 +199,10 @@ enum err snapshot_new(struct engine *engine, enum group group, const struct engi
 	if (!e)
 		e = clock_at(&engine->clock, group, snapshot->revision, &snapshot->vector);
 	if (!e)
+		e = vector_copy(&snapshot->vector, &snapshot->unreceived);
+	if (!e)
+		e = vector_subtract(&snapshot->unreceived, other);
+	if (!e)
 		e = claims_copy(&engine->claims, &snapshot->claims);
 	if (!e)
 		e = find_counted(snapshot, other);
@@ -206,6 +223,7 @@ void snapshot_free(struct snapshot *snapshot)
 	scope_free(snapshot->scope);
 	sequence_fini(&snapshot->sequence);
 	vector_fini(&snapshot->vector);
+	vector_fini(&snapshot->unreceived);
 	claims_fini(&snapshot->claims);
 	claims_fini(&snapshot->counted);
 	arena_fini(&snapshot->arena);

@@ -24,7 +24,9 @@ struct snapshot {
 	struct chain_point chain;	      /* its newest row, which may be a deletion */
 	struct arena arena;		      /* of the keys */
 	struct sequence sequence;
-	uint64_t live_bytes; /* of the keys in the sequence, their states and their values */
+	uint64_t live_bytes;	  /* of the keys in the sequence, their states and their values */
+	struct vector unreceived; /* the writes that the peer lacks */
+	bool has_lost_write;	  /* One of them is a placeholder, and is not doubted yet. */
 	bool has_keys;
 	int64_t log_read_to; /* after the keys, the log is searched for deletions */
 	bool is_complete;    /* Until then, `chain` and `sequence` must not be used. */

@@ -352,7 +352,7 @@ def returns(site, where, loss, how):
 
 LOSSES = "missing wal_only zeroed rows records accepted twice unmarked lost_values given_up older rolled_back".split()
 RETURNS = "snapshot", "earlier", "files"
-PAIR_LOSSES = "missing", "rows", "older"
+PAIR_LOSSES = "missing", "zeroed", "rows", "records", "older"
 ALL = [f"returns:{where}:{loss}:{how}" for where in ("site", "hub") for loss in LOSSES for how in RETURNS]
 ALL += [f"returns:pair:{loss}:{how}" for loss in PAIR_LOSSES for how in (*RETURNS, "apart")]
 ALL += [f"returns:{where}:{case}" for where in ("site", "hub")
