@@ -45,7 +45,7 @@ enum err loss_record_apply(const struct loss_record *record, const struct vector
  * treats its database like one that has returned, until it has adopted them from its peer again. */
 enum err loss_record_forget_doubts(struct loss_record *record, const struct vector *own,
 				   const struct vector *vector);
-/* Adds the marks of the doubted writes to the vector.  If `site` is not NULL, only its writes count. */
+/* Adds the marks of the doubted writes to the vector: those of one site, or of all for NULL. */
 enum err loss_record_mark_doubted(const struct vector *doubted, const struct site *site,
 				  struct vector *vector);
 /* Whether the vector marks the dot as doubted. */

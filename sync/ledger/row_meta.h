@@ -11,9 +11,9 @@
  * write from before sync was on.
  *
  * A local write uses the list of touches for something else, which only a repair reads.  It shows
- * which lost writes must not return (shim/app/repair/write_evidence.h).  A deletion lists the births
- * that it ends, or nothing if there may have been others.  An update lists its own dot if it removes
- * a field or replaces the birth.
+ * which lost writes must not return (shim/app/repair/write_evidence.h).  A deletion lists the
+ * births that it ends, or nothing if there may have been others.  An update lists its own dot if it
+ * removes a field or replaces the birth.
  *
  * Ownership: a decoded row points into the bytes; touches are in the arena. */
 #ifndef SYNC_LEDGER_ROW_META_H

@@ -24,8 +24,8 @@ bool engine_peer_is_behind(const struct engine_peer *peer, enum group group);
 /* Whether the peer takes the key (cover.h); without a link that is not known, and true. */
 bool peer_lag_takes(const struct engine *engine, const struct peer_lag *lag, struct bytes key);
 
-/* Whether the key is in GROUP_CORE, and has a change that the peer lacks.  It reads only the rows of
- * this key.  Returns COMPACTED if the log does not reach back to the peer's revision. */
+/* Whether the key is in GROUP_CORE, and has a change that the peer lacks.  It reads only the rows
+ * of this key.  Returns COMPACTED if the log does not reach back to the peer's revision. */
 enum err engine_is_untold(const struct engine *engine, struct space_reader *reader,
 			  const struct peer_lag *lag, struct bytes key, bool *ret_is);
 

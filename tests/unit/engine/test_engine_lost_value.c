@@ -13,9 +13,9 @@
 #include <cmocka.h>
 
 #define KEY "/registry/configmaps/shop/settings"
-#define VERSION(text)                                                                            \
-	"{\"apiVersion\":\"v1\",\"data\":{\"v\":\"" text "\"},\"kind\":\"ConfigMap\",\"metadata\":{" \
-	"\"uid\":\"1\"}}"
+#define VERSION(text) \
+	"{\"apiVersion\":\"v1\",\"data\":{\"v\":\"" text "\"}," \
+	"\"kind\":\"ConfigMap\",\"metadata\":{\"uid\":\"1\"}}"
 
 static struct engine_rig rig;
 static struct rig_site *const site = &rig.sites[0], *const peer = &rig.sites[1];
