@@ -269,7 +269,7 @@ static enum err check_breaker(struct staged *staged, struct bytes key)
 		staged->folder =
 			gate_count_objects(pass_scan_job(&staged->pass), key, judge_folder, staged);
 	if (!staged->folder)
-		return fault(ERR_NOMEM, "the count of a folder");
+		return fault(ERR_NOMEM, "a count of objects");
 	staged->folder->deletions++;
 	return ERR_OK;
 }

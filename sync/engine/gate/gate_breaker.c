@@ -182,7 +182,7 @@ enum err gate_count_for_breaker(struct job *job, const struct entry *entries, si
 	struct merge_entries *all = arena_new(&job->arena, struct merge_entries);
 
 	if (!all)
-		return fault(ERR_NOMEM, "the count of a folder");
+		return fault(ERR_NOMEM, "a count of objects");
 	*all = (struct merge_entries){entries, count};
 	for (size_t i = 0; i < count; i++) {
 		struct breaker_folder *folder =
@@ -192,7 +192,7 @@ enum err gate_count_for_breaker(struct job *job, const struct entry *entries, si
 			continue;
 		folder->is_counted = true;
 		if (!gate_count_objects(job, entries[i].key, end_merge_count, all))
-			return fault(ERR_NOMEM, "the count of a folder");
+			return fault(ERR_NOMEM, "a count of objects");
 	}
 	return ERR_OK;
 }

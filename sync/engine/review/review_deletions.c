@@ -114,7 +114,7 @@ static bool count_deletion(void *context, struct bytes key, struct bytes record)
 	if (review->folder)
 		review->folder->deletions++;
 	else
-		review->e = fault(ERR_NOMEM, "the count of a folder");
+		review->e = fault(ERR_NOMEM, "a count of objects");
 	return !review->e;
 }
 
