@@ -56,6 +56,12 @@ static void tell_loser(struct reply *reply, const struct key_report *report,
 		out_format(out, NULL,
 			   "%s named a second controller, and an object can have only one", loser);
 		return;
+	case CHOICE_WHOLE:
+		out_format(out, NULL,
+			   "%s changed a part of a field that the other write replaced as a whole, "
+			   "because its keys are unsorted or too many",
+			   loser);
+		return;
 	}
 }
 

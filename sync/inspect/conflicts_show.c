@@ -16,6 +16,7 @@ const char *const choice_reasons[] = {
 	[CHOICE_SPEC] = "belongs to a spec that is not shown",
 	[CHOICE_TYPE] = "belongs to a version that is not shown",
 	[CHOICE_OWNER] = "another controller is shown",
+	[CHOICE_WHOLE] = "the whole field was replaced",
 };
 
 /* --- one column ------------------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #include "shim/base/slice.h"
 #include "sync/codec/scalar.h"
 #include "sync/codec/template_generation.h"
+#include "sync/merge/choice.h"
 
 #include <stdlib.h>
 
@@ -118,6 +119,9 @@ enum err edit_put_column(struct bytes value, const struct column *column, struct
 		return e;
 	if (layout_for(&object, &column->id) != column->id.layout)
 		return ERR_MALFORMED;
+	for (size_t i = 0; i < object.count; i++)
+		if (column_hides(&object.columns[i].id, &column->id))
+			return ERR_MALFORMED;
 	columns = arena_calloc(arena, object.count + 1, sizeof(*columns));
 	if (!columns)
 		return fault(ERR_NOMEM, "an object of %zu columns", object.count);

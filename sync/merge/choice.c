@@ -3,12 +3,22 @@
 
 #include "sync/merge/view.h"
 
+bool column_hides(const struct column_id *whole, const struct column_id *id)
+{
+	return whole->part == PART_WHOLE && bytes_equal(whole->field, id->field) &&
+	       (bytes_equal(whole->sub, id->sub) ? id->part > PART_WHOLE : !whole->sub.size);
+}
+
 bool state_is_settled(const struct state *state)
 {
-	for (size_t i = 0; i < state->count; i++)
+	for (size_t i = 0; i < state->count; i++) {
+		const struct cell *cells = state->births[i].cells;
+
 		for (size_t j = 0; j < state->births[i].count; j++)
-			if (state->births[i].cells[j].count > 1)
+			if (cells[j].count > 1 ||
+			    (j && column_hides(&cells[j - 1].id, &cells[j].id)))
 				return false;
+	}
 	return state->count <= 1;
 }
 
@@ -225,23 +235,37 @@ static bool fill(const struct view *view, size_t from, size_t to, struct choice 
 	return true;
 }
 
+static void hide_rivals(struct choice *choice)
+{
+	for (size_t i = 0; i < choice->count; i++)
+		choice->rivals[i].reason = CHOICE_WHOLE;
+	choice->quiet = column_is_account(choice->id);
+}
+
 static enum err list_choices(const struct view *view, struct choices *choices)
 {
+	const struct column_id *whole = NULL; /* the last undivided field that is shown */
+
 	choices->list = arena_calloc(view->arena, view->pool_count + 1, sizeof(*choices->list));
 	if (!choices->list)
 		return fault(ERR_NOMEM, "choices of %zu columns", view->pool_count);
 	for (size_t from = 0, to; from < view->pool_count; from = to) {
 		const struct column_id *id = &view->pool[from]->id;
 		bool is_atomic = view_lead(view, id) == &view->type;
+		bool is_hidden = !is_atomic && whole && column_hides(whole, id);
 
+		if (!is_hidden && id->part == PART_WHOLE && shown_of(view, id))
+			whole = id;
 		for (to = from + 1;
 		     to < view->pool_count && column_id_equal(&view->pool[to]->id, id);)
 			to++;
-		if (to == from + 1 && view->pool[from]->count < 2 && !is_atomic)
+		if (to == from + 1 && view->pool[from]->count < 2 && !is_atomic && !is_hidden)
 			continue;
 		choices->list[choices->count] = (struct choice){.id = id, .is_atomic = is_atomic};
 		if (!fill(view, from, to, &choices->list[choices->count++]))
 			return fault(ERR_NOMEM, "the siblings of a column");
+		if (is_hidden)
+			hide_rivals(&choices->list[choices->count - 1]);
 	}
 	return ERR_OK;
 }

@@ -6,6 +6,9 @@
  * account with (generation, managedFields and their like, which follow the fields that people
  * write); such a choice is quiet.
  *
+ * A map that is unsorted or very large is one column, which hides the entries that another write
+ * has changed.  Each of those is a choice in which no rival is shown.
+ *
  * An atomic object wins as a whole, so a column that only some of its versions have is a choice
  * too: it was added or removed by a write that may have lost.
  *
@@ -30,6 +33,7 @@ enum choice_reason {
 	CHOICE_SPEC,   /* it was written together with a spec that is not shown */
 	CHOICE_TYPE,   /* of an atomic object: written together with a type that is not shown */
 	CHOICE_OWNER,  /* another write's controller is shown */
+	CHOICE_WHOLE,  /* another write has stored the whole field in one column */
 };
 
 struct rival {
@@ -60,6 +64,9 @@ enum err state_choices(const struct state *state, const struct policy *policy, s
 
 /* What apiservers write beside what somebody wanted. */
 bool column_is_account(const struct column_id *id);
+
+/* Whether `whole` is an undivided field, and `id` a part of that field.  Parts sort after it. */
+bool column_hides(const struct column_id *whole, const struct column_id *id);
 
 /* One birth, one value each: nothing was to choose. */
 bool state_is_settled(const struct state *state);

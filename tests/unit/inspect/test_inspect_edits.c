@@ -6,6 +6,7 @@
 #define AGENT "/registry/daemonsets/shop/agent"
 #define TAINT "\"taints\":[{\"key\":\"repair\",\"effect\":\"NoExecute\"}]"
 #define BOUND(size) "\"size\":" size ",\"volumeName\":\"disk\""
+#define SETTINGS MAPS "settings"
 #define PAUSED ",\"paused\":true"
 
 static void put_node(struct rig_site *server, const char *metadata, const char *spec,
@@ -341,6 +342,50 @@ static void test_replacing_an_object_that_has_data_needs_a_flag(void **state)
 	end();
 }
 
+/* --- a map that is one column ----------------------------------------------------------------- */
+
+static void put_data(struct rig_site *server, const char *data)
+{
+	char text[256];
+
+	snprintf(text, sizeof(text),
+		 "{\"kind\":\"ConfigMap\",\"apiVersion\":\"v1\",\"metadata\":{\"uid\":\"m\"},"
+		 "\"data\":{%s}}",
+		 data);
+	rig_put(server, SETTINGS, text);
+}
+
+static void test_an_entry_that_an_unsorted_map_hides_is_a_conflict(void **state)
+{
+	char command[64] = "conflicts restore ";
+
+	(void)state;
+	start_twin("{}");
+	put_data(site, "\"a\":\"0\",\"b\":\"0\"");
+	deliver();
+	put_data(site, "\"b\":\"0\",\"a\":\"site\"");
+	put_data(hub, "\"a\":\"0\",\"b\":\"hidden\"");
+	deliver();
+	assert_true(count_open(site) == 1 && count_open(hub) == 1);
+	ask(BERLIN, "conflicts show " SETTINGS " --full");
+	assert_non_null(strstr(answer, "hidden"));
+	ask(BERLIN, "conflicts explain " SETTINGS);
+	assert_non_null(strstr(answer, "replaced as a whole"));
+	ask(BERLIN, "conflicts resolve " SETTINGS " --take hub");
+	assert_int_equal(status, ANSWER_FAILED);
+
+	put_data(site, "\"b\":\"0\",\"a\":\"again\"");
+	deliver();
+	assert_true(count_open(site) == 0 && count_open(hub) == 0);
+	ask(BERLIN, "conflicts list --all --output json");
+	assert_int_equal(
+		sscanf(strstr(answer, "\"id\""), "\"id\": \"%20[0-9.]", strchr(command, 0)), 1);
+	ask(BERLIN, command);
+	assert_int_equal(status, ANSWER_FAILED);
+	assert_non_null(strstr(answer, "apply it by hand"));
+	end();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -358,6 +403,7 @@ int main(void)
 		cmocka_unit_test(test_unbinding_a_claim_needs_a_flag),
 		cmocka_unit_test(test_ending_a_retention_or_naming_a_deleted_owner_needs_a_flag),
 		cmocka_unit_test(test_replacing_an_object_that_has_data_needs_a_flag),
+		cmocka_unit_test(test_an_entry_that_an_unsorted_map_hides_is_a_conflict),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
