@@ -30,6 +30,17 @@ struct unseen_loader {
 	bool is_out_of_memory;
 };
 
+/* The entries of a revision are the fields of one write, so they count as one read.  A name ends
+ * with the number of its entry.  This leaves the name in the data of `next`. */
+static bool begins_revision(struct unseen_loader *loading, struct bytes name)
+{
+	if (name.size > sizeof(loading->next.data) ||
+	    !memcmp(loading->next.data, name.data, name.size - sizeof(uint32_t)))
+		return false;
+	memcpy(loading->next.data, name.data, name.size);
+	return true;
+}
+
 /* A damaged journal entry must not stop sync; `kedge conflicts list` reports it. */
 static bool add_mark(void *context, struct bytes name, struct bytes value)
 {
@@ -38,9 +49,8 @@ static bool add_mark(void *context, struct bytes name, struct bytes value)
 	struct journal_entry closed;
 	struct unseen_mark *mark;
 
-	if (loading->may_read && name.size <= sizeof(loading->next.data) &&
+	if (loading->may_read && begins_revision(loading, name) &&
 	    !loading->may_read(loading->context)) {
-		memcpy(loading->next.data, name.data, name.size);
 		loading->next.size = name.size;
 		return false;
 	}

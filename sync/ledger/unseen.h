@@ -42,8 +42,8 @@ struct unseen_cursor { /* zeroed memory is the start of the journal */
 	bool is_done;
 };
 
-/* Reads the whole journal in several calls.  Each ends before an entry for which may_read() returns
- * false.  The index can be used once the cursor is done. */
+/* Reads the whole journal in several calls.  Each ends before a revision for which may_read()
+ * returns false.  The index can be used once the cursor is done. */
 enum err unseen_index_load_part(struct unseen_index *index, struct space_reader *reader,
 				struct unseen_cursor *cursor, bool (*may_read)(void *context),
 				void *context);
