@@ -372,12 +372,13 @@ void sync_recovery_prepare_best_copy(struct rebuild_options *options)
 
 /* --- a lost database -------------------------------------------------------------------------- */
 
-/* Until its first checkpoint, a database has one page, and its tables are in the WAL. */
+/* Until its first checkpoint, a database has one page, and its tables are in the WAL.  The stub
+ * remains if the repair of a lost database was interrupted. */
 static bool is_empty(struct server_files *server)
 {
 	int64_t bytes = file_bytes(server, STORE_DB_NAME);
 
-	return bytes <= 0 ||
+	return bytes <= 0 || bytes == sizeof(REBUILD_STUB) - 1 ||
 	       (bytes == DB_PAGE_BYTES && file_bytes(server, STORE_DB_NAME "-wal") <= 0);
 }
 

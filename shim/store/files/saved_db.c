@@ -72,6 +72,7 @@ static enum err unless_missing(const char *path, char *problem)
 
 struct saved_record {
 	char directory[PATH_MAX]; /* empty: there is no valid record */
+	bool is_missing;	  /* The copy is complete, and no database is in its place. */
 	bool is_due;
 };
 
@@ -94,10 +95,11 @@ static enum err read_record(const char *data_dir, struct saved_record *record, c
 	} else if (!S_ISREG(database.st_mode) || database.st_size) {
 		return ERR_OK;
 	}
-	if (!encode(data_dir, name, expected))
-		return unless_missing(SEEN_NAME, problem);
 	if (access(user_path_join(path, record->directory, STORE_DB_NAME), F_OK))
 		return unless_missing(path, problem);
+	record->is_missing = true;
+	if (!encode(data_dir, name, expected))
+		return unless_missing(SEEN_NAME, problem);
 	record->is_due = !strcmp(text, expected);
 	return ERR_OK;
 }
@@ -170,16 +172,20 @@ static enum err remove_wal(const char *data_dir, const char *directory, char *pr
 	return rename(wal, kept) ? cannot("rename", wal, problem) : ERR_OK;
 }
 
-static enum err move_into_place(const char *data_dir, const char *directory, char *problem)
+/* They would also keep a server that was reset from starting with a new database. */
+static enum err remove_leftovers(const char *data_dir, const char *directory, char *problem)
 {
 	const char *index = PATH_IN(data_dir, STORE_DB_NAME "-shm");
 	enum err e = remove_wal(data_dir, directory, problem);
 
-	if (!e && unlink(index) && errno != ENOENT)
-		e = cannot("remove", index, problem);
-	if (!e)
-		e = set_aside_rename(PATH_IN(directory, STORE_DB_NAME),
-				     PATH_IN(data_dir, STORE_DB_NAME), problem);
+	return !e && unlink(index) && errno != ENOENT ? cannot("remove", index, problem) : e;
+}
+
+static enum err move_into_place(const char *data_dir, const char *directory, char *problem)
+{
+	enum err e = set_aside_rename(PATH_IN(directory, STORE_DB_NAME),
+				      PATH_IN(data_dir, STORE_DB_NAME), problem);
+
 	if (!e)
 		log_warn(
 			"the database was missing, so kedge has put back the copy that it saved at "
@@ -196,6 +202,8 @@ enum err saved_db_put_back(const char *data_dir, char problem[PROBLEM_BYTES])
 	if (!user_path_exists(PATH_IN(data_dir, SAVED_DB_NAME)))
 		return ERR_OK;
 	e = read_record(data_dir, &record, problem);
+	if (!e && record.is_missing)
+		e = remove_leftovers(data_dir, record.directory, problem);
 	if (!e && record.is_due)
 		e = move_into_place(data_dir, record.directory, problem);
 	return e ? e : forget(data_dir, record.directory, problem);

@@ -180,6 +180,34 @@ def copy_is_unwanted(site, why):
     require("but keeps it", (server.directory / "kedge.db.former-1/kedge.db").exists())
 
 
+def reset_with_wal(site):
+    """The operator removes only kedge.seen, so the WAL of the deleted database is still there."""
+    server = single(site)
+    server.put(LOCAL, "x" * 10_000)
+    server.stop()  # The tables are then in the database, so the WAL alone is damaged.
+    server.start()
+    stop_without_database(server)
+    require("the WAL is left", (server.directory / "kedge.db-wal").exists())
+    (server.directory / "kedge.seen").unlink()
+    server.start()
+    server.put("new")
+    require("the server starts empty", server.keys() == {"new"})
+    require("the copy is kept", all((server.directory / "kedge.db.former-1" / name).exists()
+                                    for name in ("kedge.db", "kedge.db-wal")))
+
+
+def interrupted_repair(site):
+    """The first start after a crash has only left its stub, and the WAL has every page of the database."""
+    hub, shop = hub_and_site(site)
+    shop.put(BEFORE)
+    eventually("the site syncs", lambda: values(hub, TWIN + PREFIX))
+    shop.kill()
+    (shop.directory / "kedge.db").write_text("This file was missing or empty.\n")
+    shop.start()
+    eventually("the site recovers at its first start", lambda: BEFORE in shop.keys())
+    require("the disk is not blamed", "Check the disk" not in shop.log.read_text())
+
+
 def copy_counts_as_data(site):
     server = single(site)
     stop_without_database(server)
@@ -291,6 +319,7 @@ SCENARIOS = """in_an_outage:site in_an_outage:hub in_an_outage:site:kedge.db,ked
     replaced replaced:moved all_files_replaced keeps_its_lock with_another_problem
     stopped_anyway:kedge.db stopped_anyway:kedge.db,kedge.db-wal,kedge.db-shm stopped_anyway:kedge.db:hub
     stopped_anyway:kedge.db:single copy_is_unwanted:reset copy_is_unwanted:restored copy_is_moved_away
+    reset_with_wal interrupted_repair
     copy_counts_as_data reset_while_running follower_is_restarted_anyway leader_ignores_its_copy
     leader_whose_follower_is_lost leader_is_restarted_anyway leader_whose_follower_returns""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))
