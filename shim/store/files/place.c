@@ -73,7 +73,7 @@ enum err place_check(const struct place *place, const char *db_path)
 		       ? ERR_OK
 		       : fault(ERR_STORAGE,
 			       "%s is not the file that this server has open: a disk was mounted "
-			       "over its directory, or the file was moved or replaced",
+			       "over its directory, or the file was deleted, moved or replaced",
 			       db_path);
 }
 
@@ -85,8 +85,9 @@ void place_watch(struct place *place, const char *db_path, int64_t now_ns)
 	place->is_lost = !place_holds(place, db_path);
 	if (place->is_lost)
 		log_error("the database is no longer at its path: a disk was mounted over its "
-			  "directory, or the file was moved or replaced. New writes go to a file "
-			  "that the next start will not find. Do not stop kedge yet, because it "
-			  "may have the only copy open. Run `kedge status` for the remedy",
+			  "directory, or the file was deleted, moved or replaced. New writes go to "
+			  "a file that the next start will not find. Do not stop kedge yet, "
+			  "because it may have the only copy open. Run `kedge status` for the "
+			  "remedy",
 			  LOG_STRING("file", db_path));
 }
