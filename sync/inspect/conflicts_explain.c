@@ -87,7 +87,10 @@ static void tell_choice(struct reply *reply, const struct key_report *report,
 	if (choice->rivals[0].reason == CHOICE_SHOWN)
 		reply_out_dot(reply, "shown", &choice->rivals[0].sibling->dot);
 	else
-		out_bytes(out, "shown", BYTES_LITERAL("nothing"));
+		out_bytes(out, "shown",
+			  choice->rivals[0].reason == CHOICE_WHOLE
+				  ? BYTES_LITERAL("the whole field")
+				  : BYTES_LITERAL("nothing"));
 	tell_rule(reply, report, choices, choice->id);
 	out_begin_list(out, "because");
 	for (size_t i = 0; i < choice->count; i++)
@@ -162,6 +165,14 @@ static void tell_other_winners(struct reply *reply, const struct key_report *rep
 			   "versions");
 }
 
+static bool has_hidden_part(const struct choices *choices)
+{
+	for (size_t i = 0; i < choices->count; i++)
+		if (!choices->list[i].quiet && choices->list[i].rivals[0].reason == CHOICE_WHOLE)
+			return true;
+	return false;
+}
+
 /* If the losing version would destroy data, so would a rule that makes it win. */
 static void tell_changes(struct reply *reply, const struct key_report *report,
 			 const struct choices *choices)
@@ -172,7 +183,9 @@ static void tell_changes(struct reply *reply, const struct key_report *report,
 	find_sides(report, choices, sides);
 	loss = conflicts_loss_of_taking(reply, report, &sides[1].actor);
 	out_begin_list(&reply->out, "changes");
-	if (!loss) {
+	if (has_hidden_part(choices)) {
+		out_format(&reply->out, NULL, "%s", CONFLICTS_HIDDEN_PART_ADVICE);
+	} else if (!loss) {
 		tell_command(reply, report, choices, "for this conflict only", &sides[1]);
 		tell_other_winners(reply, report, choices);
 	} else {

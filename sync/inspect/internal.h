@@ -128,6 +128,11 @@ void conflicts_list(struct reply *reply);
 void conflicts_show(struct reply *reply);
 void conflicts_explain(struct reply *reply);
 void conflicts_resolve(struct reply *reply);
+/* No decision can put a part into a field that is stored as a whole (CHOICE_WHOLE). */
+#define CONFLICTS_HIDDEN_PART_ADVICE \
+	"Make that change again with kubectl. Any write to the object ends this conflict, and " \
+	"saves the value in the conflict journal"
+
 /* Returns data_loss_find() of the value that `conflicts resolve --take` would write. */
 const char *conflicts_loss_of_taking(struct reply *reply, const struct key_report *report,
 				     const struct actor *actor);

@@ -213,9 +213,7 @@ static bool gather_closes(struct resolving *resolving)
 			continue;
 		if (takes && !choice->quiet && choice->rivals[0].reason == CHOICE_WHOLE) {
 			reply_fail(
-				reply,
-				"Make that change again with kubectl. Any write to the object ends "
-				"this conflict, and saves the value in the conflict journal",
+				reply, CONFLICTS_HIDDEN_PART_ADVICE,
 				"that site changed a part of a field that was replaced as a whole");
 			return false;
 		}

@@ -135,7 +135,8 @@ static void restore_column(struct restoring *restoring)
 	if (e == ERR_MALFORMED) {
 		reply_fail(reply,
 			   "`kedge conflicts show KEY --full` prints the value; apply it by hand",
-			   "the object is stored in another version or encoding now");
+			   "the object now has another version or encoding, or stores that field "
+			   "as a whole");
 		return;
 	}
 	if (!e && bytes_equal(value, restoring->report.value)) {

@@ -371,6 +371,7 @@ static void test_an_entry_that_an_unsorted_map_hides_is_a_conflict(void **state)
 	assert_non_null(strstr(answer, "hidden"));
 	ask(BERLIN, "conflicts explain " SETTINGS);
 	assert_non_null(strstr(answer, "replaced as a whole"));
+	assert_null(strstr(answer, "--take"));
 	ask(BERLIN, "conflicts resolve " SETTINGS " --take hub");
 	assert_int_equal(status, ANSWER_FAILED);
 
