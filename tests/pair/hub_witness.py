@@ -75,7 +75,8 @@ def hub_restart(site):
     hub.stop()
 
     def severities(member):
-        return [entry["severity"] for entry in status(member)["problems"] if entry["alert"] == "KedgePairWitnessSilent"]
+        return [entry["severity"] for entry in status(member).get("problems", [])
+                if entry["alert"] == "KedgePairWitnessSilent"]
 
     for member in a, b:
         eventually("the member misses its witness", lambda member=member: severities(member))

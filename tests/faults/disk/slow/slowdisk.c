@@ -382,8 +382,10 @@ static int on_readdir(const char *path, void *buffer, fuse_fill_dir_t fill, off_
 	folder = fd < 0 ? NULL : fdopendir(fd);
 	if (!folder)
 		return -errno;
+	/* libfuse renames a file that is deleted before its close has arrived.  A disk does not. */
 	while ((entry = readdir(folder)))
-		fill(buffer, entry->d_name, NULL, 0, 0);
+		if (strncmp(entry->d_name, ".fuse_hidden", strlen(".fuse_hidden")) != 0)
+			fill(buffer, entry->d_name, NULL, 0, 0);
 	closedir(folder);
 	return 0;
 }
