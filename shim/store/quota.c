@@ -109,6 +109,12 @@ bool quota_is_reclaiming(const struct store *store)
 	       !atomic_load(&store->quota.is_alarm_manual) && quota_is_managed(store);
 }
 
+bool store_waits_for_pin(const struct store *store, int64_t revision, bool or_request)
+{
+	return revision < store_compacted(store) &&
+	       (quota_is_reclaiming(store) || (or_request && quota_has_request(store)));
+}
+
 /* --- alarms ----------------------------------------------------------------------------------- */
 
 static void alarm_done(struct op *op)

@@ -40,6 +40,9 @@ void store_request_room(struct store *store, int64_t bytes);
  * compaction for the quota continues until this is false, and nobody should hold compacted rows for
  * a peer meanwhile. */
 bool store_is_short_of_quota(const struct store *store);
+/* Whether a pin at this revision keeps a compaction from freeing space for the NOSPACE alarm, or,
+ * with `or_request`, for store_request_room(). */
+bool store_waits_for_pin(const struct store *store, int64_t revision, bool or_request);
 
 /* --- for the store ---------------------------------------------------------------------------- */
 

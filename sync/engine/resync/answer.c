@@ -48,11 +48,25 @@ void answer_suspend(struct engine_peer *peer)
 	answer_close(peer);
 }
 
+/* A pinned revision must not keep the store full.  The peer starts again, and keeps its stage. */
 void answer_tick(struct engine *engine)
 {
-	if (engine->suspended_answer &&
-	    suspension_has_expired(&engine->suspended_answer->suspension, engine))
+	const struct answering *suspended = engine->suspended_answer;
+
+	if (suspended && (suspension_has_expired(&suspended->suspension, engine) ||
+			  store_waits_for_pin(engine->store, suspended->snapshot->revision, true)))
 		answer_drop_suspended(engine);
+	list_for_each (node, &engine->peers) {
+		struct engine_peer *peer = container_of(node, struct engine_peer, node);
+		bool is_awaited;
+
+		if (!peer->answering ||
+		    !store_waits_for_pin(engine->store, peer->answering->snapshot->revision, false))
+			continue;
+		is_awaited = !peer->answering->is_reported;
+		answer_close(peer);
+		peer->has_open = is_awaited;
+	}
 }
 
 /* Returns the peer's resync, and continues a suspended one that has this number.  After a silent

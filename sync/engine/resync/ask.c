@@ -84,6 +84,12 @@ void ask_tick(struct engine *engine)
 
 	if (!asking)
 		return;
+	/* The pinned revision must not keep the store full.  The next resync uses the stage. */
+	if (asking->mine && !asking->is_ending &&
+	    store_waits_for_pin(engine->store, asking->mine->revision, !asking->peer)) {
+		ask_end(engine);
+		return;
+	}
 	was_overdue = asking->is_overdue;
 	waits_for_peer = asking->peer && !asking->is_ending && asking->done == asking->came;
 	asking->is_overdue = waits_for_peer &&
