@@ -105,7 +105,7 @@ def operator_decides(site, where):
     require("the text names the keys",
             re.search(r"warning: shop: The objects that differ include \S+/lost, ", hub.command("status").stdout))
     eventually("the hub offers to decide", lambda: "on either server" in hub.must("pending", "list", "--site", "shop"))
-    eventually("the metrics, which are cached, show the mismatches", lambda: metric(hub, 'kedge_sync_held{site="shop"}'))
+    eventually("the cached metrics show the mismatches", lambda: metric(hub, 'kedge_sync_held{site="shop"}'))
     require("the metric does not claim that they are in sync", metric(hub, 'kedge_sync_even{site="shop"}') == 0)
     write(shop, "up", "1")
     write(hub, "down", "1")

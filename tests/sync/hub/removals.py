@@ -24,7 +24,7 @@ def restart(side, change):
     side.start()
 
 
-# --- histories: each calls back_up() after the writes that will be lost ------------------------------------------------
+# --- histories: each calls back_up() after the writes that will be lost -----------------------------------------------
 
 def deleted(victim, back_up):
     victim.write("subject", "DOOMED")
