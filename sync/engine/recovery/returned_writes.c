@@ -63,13 +63,17 @@ static bool has_seen_all(const struct context *context, const struct birth *birt
 	return context_has(context, &birth->dot);
 }
 
-/* A birth with an unseen write proves nothing, because that write may have ended the held one. */
+/* A birth with an unseen write proves nothing, because that write may have ended the held one.  If
+ * the UIDs differ, even a write that changed nothing may have, so only a doubted birth counts. */
 static bool has_replaced_birth(const struct narrowing *narrowing, const struct birth *held)
 {
+	bool is_doubted = loss_record_is_doubted(narrowing->context->vector, &held->dot);
+
 	for (size_t i = 0; i < narrowing->state->count; i++) {
 		const struct birth *other = &narrowing->state->births[i];
 
 		if (stamp_of(other) < stamp_of(held) &&
+		    (is_doubted || bytes_equal(other->uid, held->uid)) &&
 		    !state_birth(narrowing->holder->state, &other->dot) &&
 		    has_seen_all(narrowing->holder->context, other))
 			return true;
