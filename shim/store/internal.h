@@ -50,7 +50,7 @@ struct store {
 	char *db_path;
 	bool is_scratch; /* scratch.h */
 	int lock_fd;
-	int64_t quota_bytes; /* < 0: off */
+	_Atomic int64_t quota_bytes; /* < 0: off; only tests change it */
 	struct quota quota;
 	struct store_identity identity;
 	int64_t restored;

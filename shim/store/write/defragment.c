@@ -106,7 +106,7 @@ static enum err time_out(const struct writer *writer)
 void defragment_turn(struct writer *writer)
 {
 	struct defragment *job = &writer->defragment;
-	int64_t now_ns, timeout_ns = job->timeout_ns ? job->timeout_ns : TIMEOUT_NS;
+	int64_t now_ns;
 	enum err e = ERR_AGAIN;
 
 	if (!job->ops || atomic_load(&writer->store->stopped))
@@ -126,7 +126,8 @@ void defragment_turn(struct writer *writer)
 		if (ended_ns - now_ns > DEFRAGMENT_RETRY_NS) /* Writing is not waiting. */
 			job->progress_ns += ended_ns - now_ns - DEFRAGMENT_RETRY_NS;
 	}
-	if (e == ERR_AGAIN && now_ns - job->progress_ns >= timeout_ns)
+	if (e == ERR_AGAIN &&
+	    now_ns - job->progress_ns >= (job->timeout_ns ? job->timeout_ns : TIMEOUT_NS))
 		e = time_out(writer);
 	if (!e)
 		e = usage_measure(&writer->usage);
