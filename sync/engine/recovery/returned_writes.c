@@ -63,8 +63,10 @@ static bool has_seen_all(const struct context *context, const struct birth *birt
 	return context_has(context, &birth->dot);
 }
 
-/* A birth with an unseen write proves nothing, because that write may have ended the held one.  If
- * the UIDs differ, even a write that changed nothing may have, so only a doubted birth counts. */
+/* Whether the other side still has the birth that `held` replaced, and so has never applied `held`.
+ * It may instead have ended `held` on purpose, with a write that the holder has not seen.  Such a
+ * write usually leaves a dot in the older birth.  Between two objects with different UIDs it may
+ * leave none, so that case also needs the mark of a doubted write. */
 static bool has_replaced_birth(const struct narrowing *narrowing, const struct birth *held)
 {
 	bool is_doubted = loss_record_is_doubted(narrowing->context->vector, &held->dot);
