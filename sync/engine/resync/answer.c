@@ -66,6 +66,8 @@ void answer_tick(struct engine *engine)
 		is_awaited = !peer->answering->is_reported;
 		answer_close(peer);
 		peer->has_open = is_awaited;
+		if (!is_awaited) /* The peer may be waiting for a page. */
+			engine_refuse(peer, REFUSED_SESSION, "the database needs to be compacted");
 	}
 }
 

@@ -102,6 +102,22 @@ static void test_connected_resyncs_start_again_only_for_the_alarm(void **state)
 	rig_expect_equal(&rig);
 }
 
+static void test_a_peer_that_waits_for_a_page_is_told_at_once(void **state)
+{
+	struct engine_peer *peer = rig.links[1].peer;
+
+	(void)state;
+	peer->answering->is_reported = true;
+	assert_non_null(hub->engine->asking);
+	hub->engine->asking->opened_ms = -1; /* marks this resync */
+	atomic_fetch_or(&site->store->alarms, 1u << ALARM_NOSPACE);
+	engine_tick(site->engine);
+	atomic_store(&site->store->alarms, 0);
+	while (rig_step(&rig))
+		continue;
+	assert_true(!hub->engine->asking || hub->engine->asking->opened_ms != -1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin_resyncs, tear_down)
 
 int main(void)
@@ -109,6 +125,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_disconnected_resyncs_end_when_space_is_requested),
 		TEST(test_connected_resyncs_start_again_only_for_the_alarm),
+		TEST(test_a_peer_that_waits_for_a_page_is_told_at_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
