@@ -39,6 +39,7 @@ struct growth_change {
 	int64_t written_bytes;	/* of the new versions, without tombstones */
 	int64_t replaced_bytes; /* of the versions that are replaced or deleted */
 	int64_t tombstone_bytes;
+	int64_t large_bytes; /* the part of written_bytes that is in large objects */
 };
 
 struct growth_request {

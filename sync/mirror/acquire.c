@@ -145,20 +145,20 @@ static enum err jump(struct mirror *mirror)
 	return fill_run(mirror->store, &op);
 }
 
-static enum err on_key(void *context, struct bytes key, int64_t version, bool is_live,
-		       enum layout_part copy)
+static enum err on_key(void *context, const struct filled_key *filled)
 {
-	enum err e = known_set(context, key, is_live ? version : 0, version);
+	enum err e = known_set(context, filled->key, filled->is_live ? filled->version : 0,
+			       filled->version, filled->value_bytes);
 
 	if (!e)
-		known_find(context, key)->copy = copy;
+		known_find(context, filled->key)->copy = filled->copy;
 	return e;
 }
 
 /* Called before on_key() for the same key. */
 static enum err on_gap(void *context, struct bytes key)
 {
-	enum err e = known_set(context, key, 0, 0);
+	enum err e = known_set(context, key, 0, 0, 0);
 
 	if (!e)
 		known_find(context, key)->is_gap = true;

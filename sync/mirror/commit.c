@@ -169,7 +169,7 @@ static enum err delete_first(struct mirror_commit *commit, const struct key_chan
 		return e;
 	known_find(mirror, change->key)->is_gap = true;
 	/* The watch event of this delete counts as new until the group is committed. */
-	return known_set(mirror, change->key, 0, revision - 1);
+	return known_set(mirror, change->key, 0, revision - 1, 0);
 }
 
 /* Leftover records are harmless, so one attempt is enough. */

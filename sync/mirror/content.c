@@ -310,12 +310,13 @@ enum err content_note(struct mirror_commit *commit, int64_t revision)
 		const struct external_write *external =
 			external_write_of(commit->mirror, change->key);
 		int64_t version = external ? external->mod_revision : revision;
+		bool is_live = !change->shown.tombstone;
 		struct known_key *known;
 
 		if (!change->is_shown)
 			continue;
-		e = known_set(commit->mirror, change->key, change->shown.tombstone ? 0 : version,
-			      version);
+		e = known_set(commit->mirror, change->key, is_live ? version : 0, version,
+			      is_live ? change->shown.value.size : 0);
 		if (e)
 			break;
 		known = known_find(commit->mirror, change->key);

@@ -127,13 +127,17 @@ static enum err defer_value(struct site_loader *loader, struct bytes key, int64_
 	return ERR_OK;
 }
 
-static enum err report_key(const struct site_loader *loader, struct bytes key, int64_t version,
-			   bool is_live, enum layout_part copy)
+static enum err report_key(const struct site_loader *loader, const struct loaded_row *row,
+			   int64_t version, enum layout_part copy)
 {
 	const struct fill_config *config = loader->config;
+	const struct filled_key filled = {.key = row->name,
+					  .version = version,
+					  .is_live = row->live,
+					  .value_bytes = row->live ? row->value.size : 0,
+					  .copy = copy};
 
-	return config->on_key ? config->on_key(config->context, key, version, is_live, copy)
-			      : ERR_OK;
+	return config->on_key ? config->on_key(config->context, &filled) : ERR_OK;
 }
 
 static enum err add_row(struct site_loader *loader, const struct loaded_row *row)
@@ -158,7 +162,7 @@ static enum err add_key(struct site_loader *loader, const struct kv *kv, struct 
 	row->value = record.value;
 	if (!arena_copy(&loader->arena, record.meta, &row->meta))
 		return fault(ERR_NOMEM, "a row");
-	e = report_key(loader, row->name, version, record.live, 0);
+	e = report_key(loader, row, version, 0);
 	return e ? e : add_row(loader, row);
 }
 
@@ -197,7 +201,7 @@ static enum err fetch(struct site_loader *loader, const struct separate_value *s
 
 	if (e || !row.value.size)
 		return e;
-	e = report_key(loader, row.name, separate->version, true, separate->copy);
+	e = report_key(loader, &row, separate->version, separate->copy);
 	if (!e)
 		e = add_row(loader, &row);
 	return e ? e : flush(loader); /* the value is valid only until the client's next call */

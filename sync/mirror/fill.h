@@ -10,13 +10,19 @@
 #include "sync/etcd/client.h"
 #include "sync/mirror/reference.h"
 
+struct filled_key {
+	struct bytes key;
+	int64_t version; /* the etcd revision of the value that the key's record describes */
+	bool is_live;
+	size_t value_bytes;
+	enum layout_part copy; /* the slot that holds the copy of a long value (key_layout.h) */
+};
+
 struct fill_config {
 	struct store *store;
 	const char *site;
-	/* Each callback may be NULL.  version: the etcd revision of the value that the key's record
-	 * describes.  copy: the slot that holds the copy of a long value (key_layout.h). */
-	enum err (*on_key)(void *context, struct bytes key, int64_t version, bool is_live,
-			   enum layout_part copy);
+	/* Each callback may be NULL. */
+	enum err (*on_key)(void *context, const struct filled_key *filled);
 	enum err (*on_gap)(void *context, struct bytes key);
 	enum err (*on_watermark)(void *context, struct bytes watermark);
 	/* Reports pieces that exist in etcd.  record: the key that refers to them, or empty if that

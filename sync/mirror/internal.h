@@ -32,6 +32,7 @@ struct known_key {
 	/* The store still shows an object that a hub has deleted from etcd (key_layout.h). */
 	bool is_gap;
 	enum layout_part copy; /* the slot that holds the copy of a long value (key_layout.h) */
+	uint32_t value_bytes;  /* as counted in mirror_config.sizes */
 	size_t size;
 	uint8_t key[];
 };
@@ -106,7 +107,8 @@ struct mirror {
 struct known_key *known_find(const struct mirror *mirror, struct bytes key);
 int64_t known_version(const struct mirror *mirror, struct bytes key);
 bool known_is_gap(const struct mirror *mirror, struct bytes key);
-enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision, int64_t as_of);
+enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision, int64_t as_of,
+		   size_t value_bytes);
 /* Frees the entries of deleted keys for which no older event can be imported any more. */
 void known_forget_deleted(struct mirror *mirror);
 

@@ -42,10 +42,12 @@ bool known_is_gap(const struct mirror *mirror, struct bytes key)
 	return known && known->is_gap;
 }
 
-enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision, int64_t as_of)
+enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision, int64_t as_of,
+		   size_t value_bytes)
 {
 	struct known_key *known = known_find(mirror, key);
 
+	assert(value_bytes <= (mod_revision ? UINT32_MAX : 0));
 	if (!known) {
 		known = calloc(1, sizeof(*known) + key.size);
 		if (!known)
@@ -56,6 +58,8 @@ enum err known_set(struct mirror *mirror, struct bytes key, int64_t mod_revision
 	}
 	known->mod_revision = mod_revision;
 	known->as_of = as_of;
+	value_sizes_replace(mirror->config.sizes, known->value_bytes, (uint32_t)value_bytes);
+	known->value_bytes = (uint32_t)value_bytes;
 	return ERR_OK;
 }
 
@@ -100,8 +104,11 @@ static void known_fini(struct mirror *mirror)
 {
 	for (size_t i = 0; i < mirror->known.bucket_count; i++)
 		for (struct table_node *node = mirror->known.buckets[i], *next; node; node = next) {
+			struct known_key *known = container_of(node, struct known_key, node);
+
 			next = node->next;
-			free(container_of(node, struct known_key, node));
+			value_sizes_replace(mirror->config.sizes, known->value_bytes, 0);
+			free(known);
 		}
 	table_fini(&mirror->known);
 }

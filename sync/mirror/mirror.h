@@ -25,6 +25,7 @@
 #include "shim/base/buffer.h"
 #include "shim/store/store.h"
 #include "sync/etcd/watch.h"
+#include "sync/mirror/value_sizes.h"
 
 struct mirror;
 
@@ -35,6 +36,7 @@ struct mirror_config {
 	/* The directory for the temporary store; its previous contents are removed. */
 	const char *folder;
 	struct store_stamp stamp;
+	struct value_sizes *sizes; /* counts the mirror's values until mirror_close() */
 	/* The store has published a commit; called from mirror_run(). */
 	void (*on_head)(void *context);
 	/* The mirror has work; called by the thread that queued the work. */

@@ -24,6 +24,7 @@ enum err mirrors_open(const struct mirrors_config *config, struct mirrors **ret_
 void mirrors_close(struct mirrors *mirrors);
 
 const struct mirrors_config *mirrors_config(const struct mirrors *mirrors);
+const struct value_sizes *mirrors_value_sizes(const struct mirrors *mirrors);
 
 struct mirrors_site {
 	const char *site; /* borrowed until mirrors_release() */

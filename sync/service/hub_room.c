@@ -2,6 +2,7 @@
 #include "sync/service/hub_room.h"
 
 #include "sync/hub/etcd/hub_membership.h"
+#include "sync/mirror/mirrors.h"
 #include "sync/service/internal.h"
 
 static struct etcd_usage *usage_of(const struct sync_site *site)
@@ -22,6 +23,7 @@ static bool read_headroom(void *context, struct headroom *ret_room)
 	}
 	if (!usage_of(site)->health.in_use_bytes) /* A site can connect before the next tick. */
 		hub_room_tick(daemon);
+	etcd_usage_note_values(usage_of(site), mirrors_value_sizes(daemon->options.mirrors));
 	store_stats(daemon->store, &own);
 	return etcd_usage_headroom(usage_of(site), own.quota_bytes,
 				   store_disk_headroom_bytes(daemon->store), ret_room);

@@ -53,6 +53,7 @@ struct hold {
 	struct sim_etcd *etcd;
 	struct sim_site *site; /* whose store and engine are over it */
 	struct mirror *mirror;
+	struct value_sizes sizes;
 	unsigned take; /* its number */
 	char leader[16];
 	int64_t told;		      /* all events up to it */

@@ -170,6 +170,7 @@ enum err etcd_take(struct sim_site *site, char problem[STORE_PROBLEM_BYTES])
 	hold->take = ++etcd->takes;
 	snprintf(hold->leader, sizeof hold->leader, "h%u", hold->take);
 	config.leader = hold->leader;
+	config.sizes = &hold->sizes;
 	config.folder = sim_disk_path(site->disk);
 	opening = hold;
 	e = mirror_new(&config, &hold->mirror);

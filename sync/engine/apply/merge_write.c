@@ -327,8 +327,7 @@ static void tally_row(const struct one *one)
 	const struct entry *entry = one->entry;
 
 	if (one->merged.count)
-		change->written_bytes +=
-			(int64_t)(entry->key.size + entry->meta.size + one->value.size);
+		reserve_count_write(change, entry->key.size + entry->meta.size + one->value.size);
 	else
 		change->tombstone_bytes += (int64_t)tombstone_bytes(entry->key);
 	change->replaced_bytes += (int64_t)row_bytes(entry->key, &one->row);

@@ -13,6 +13,8 @@
 #define ACK_EVERY_MS 4000 /* well within the time after which a sender repeats its windows */
 #define SHRUNK_SHARE 16	  /* of its keys or bytes that a peer must have lost to end a pause */
 #define RECORD_BYTES_MAX 128
+/* What a compaction of etcd copies of smaller objects fits into the reserve many times. */
+#define LARGE_OBJECT_BYTES (32 * KIB)
 
 static bool read_room(const struct engine *engine, struct headroom *ret_room)
 {
@@ -27,13 +29,29 @@ static struct growth_change in_store(const struct engine *engine, struct growth_
 	int copies = engine->config.one_change ? 2 : 1;
 
 	return (struct growth_change){copies * change.written_bytes, copies * change.replaced_bytes,
-				      copies * change.tombstone_bytes};
+				      copies * change.tombstone_bytes, copies * change.large_bytes};
+}
+
+/* Returns how much a change adds to the space that a compaction of etcd needs (etcd_usage.h).
+ * `change` is a result of in_store(). */
+static int64_t compaction_bytes(const struct engine *engine, struct growth_change change)
+{
+	int64_t net_bytes = MAX(change.written_bytes - change.replaced_bytes, 0);
+
+	return engine->config.one_change ? MIN(change.large_bytes, net_bytes) : 0;
+}
+
+void reserve_count_write(struct growth_change *change, size_t bytes)
+{
+	change->written_bytes += (int64_t)bytes;
+	if (bytes > LARGE_OBJECT_BYTES)
+		change->large_bytes += (int64_t)bytes;
 }
 
 void reserve_count_entry(struct growth_change *change, const struct entry *entry)
 {
 	if (entry->meta.size)
-		change->written_bytes += (int64_t)entry_bytes(entry);
+		reserve_count_write(change, entry_bytes(entry));
 	else
 		change->tombstone_bytes += (int64_t)tombstone_bytes(entry->key);
 }
@@ -75,7 +93,10 @@ static enum err check(struct engine *engine, const struct site *site,
 static struct growth_request merge_request(const struct engine *engine, struct growth_change change)
 {
 	change = in_store(engine, change);
-	return (struct growth_request){.change = change, .peak_bytes = growth_stored_bytes(change)};
+	return (struct growth_request){
+		.change = change,
+		.peak_bytes = growth_stored_bytes(change) + compaction_bytes(engine, change),
+	};
 }
 
 static void begin_pause(struct engine_peer *peer, enum group group,
@@ -121,6 +142,7 @@ enum err reserve_check_window(struct merge *merge, struct growth_change later)
 
 	change.written_bytes += later.written_bytes;
 	change.tombstone_bytes += later.tombstone_bytes;
+	change.large_bytes += later.large_bytes;
 	request = merge_request(merge->engine, change);
 	if (!tally->has_room || !request.peak_bytes)
 		return ERR_OK;
@@ -245,6 +267,7 @@ enum err reserve_check_reveal(const struct stage *stage, struct engine_peer *pee
 	enum err e;
 
 	request.change = in_store(stage->engine, change);
+	request.peak_bytes += compaction_bytes(stage->engine, request.change);
 	e = request.peak_bytes ? check(stage->engine, &stage->peer, &request) : ERR_OK;
 	if (e == ERR_NO_SPACE && peer)
 		begin_pause(peer, stage->group, &request);

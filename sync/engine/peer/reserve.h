@@ -39,6 +39,7 @@ struct reserve_tally {	      /* of one merge */
 	struct growth_request refused; /* zero unless the merge was refused */
 };
 
+void reserve_count_write(struct growth_change *change, size_t bytes);
 /* Adds what the merge of an entry will store. */
 void reserve_count_entry(struct growth_change *change, const struct entry *entry);
 

@@ -3,6 +3,13 @@
 
 #include <sys/param.h>
 
+/* etcd compacts 1,000 rows in one transaction by default.  A page of its database holds up to four
+ * large rows, and is copied if one of them is deleted. */
+#define COPIED_ROWS_MAX 750
+#define ROWS_PER_VALUE 2 /* the value, and its copy in the sync state (key_layout.h) */
+/* This much of the free space stays usable, so that large values never stop all sites. */
+#define USABLE_SHARE_MIN 8
+
 void etcd_usage_tick(struct etcd_usage *usage, const struct etcd_health *health, int64_t compacted)
 {
 	usage->health = *health;
@@ -18,6 +25,17 @@ void etcd_usage_add(struct etcd_usage *usage, int64_t bytes)
 		usage->projected_bytes[i] += bytes;
 }
 
+void etcd_usage_note_values(struct etcd_usage *usage, const struct value_sizes *sizes)
+{
+	int64_t bytes =
+		ROWS_PER_VALUE * value_sizes_of_largest(sizes, COPIED_ROWS_MAX / ROWS_PER_VALUE);
+
+	if (bytes < usage->copied_bytes && usage->compacted <= usage->copied_revision)
+		return;
+	usage->copied_bytes = bytes;
+	usage->copied_revision = usage->health.revision;
+}
+
 /* Not positive: there is no quota, or it is not known. */
 static int64_t quota_of(const struct etcd_health *health, int64_t assumed_bytes)
 {
@@ -26,7 +44,13 @@ static int64_t quota_of(const struct etcd_health *health, int64_t assumed_bytes)
 	return health->database_bytes > assumed_bytes && !health->is_full ? 0 : assumed_bytes;
 }
 
-/* etcd compares its file size with the quota, but reuses free pages before the file grows. */
+static int64_t compaction_margin_bytes(const struct etcd_usage *usage, int64_t free_bytes)
+{
+	return free_bytes > 0 ? MIN(usage->copied_bytes, free_bytes - free_bytes / USABLE_SHARE_MIN)
+			      : 0;
+}
+
+/* Free pages do not count as used, because etcd reuses them before its file grows. */
 bool etcd_usage_headroom(const struct etcd_usage *usage, int64_t assumed_quota_bytes,
 			 int64_t disk_free_bytes, struct headroom *ret_room)
 {
@@ -41,8 +65,10 @@ bool etcd_usage_headroom(const struct etcd_usage *usage, int64_t assumed_quota_b
 		return false;
 	for (int i = 0; i < ETCD_USAGE_SAMPLES; i++)
 		room.used_bytes = MAX(room.used_bytes, usage->projected_bytes[i]);
-	if (quota_bytes > 0)
+	if (quota_bytes > 0) {
+		room.used_bytes += compaction_margin_bytes(usage, quota_bytes - room.used_bytes);
 		room.free_bytes = MIN(room.free_bytes, quota_bytes - room.used_bytes);
+	}
 	*ret_room = room;
 	return true;
 }

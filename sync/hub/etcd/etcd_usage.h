@@ -4,12 +4,17 @@
  * etcd's figures are a second or two old, and a site can write much in that time.  The estimate
  * therefore adds what this hub has stored since an earlier sample.
  *
+ * etcd compares the size of its file with the quota, and a compaction can make that file grow: it
+ * copies the values beside the rows that it deletes, and frees their old pages only afterwards.
+ * The estimate counts the space for that copy as used.
+ *
  * Ownership: zeroed memory.  Pure. */
 #ifndef SYNC_HUB_ETCD_ETCD_USAGE_H
 #define SYNC_HUB_ETCD_ETCD_USAGE_H
 
 #include "shim/store/headroom.h"
 #include "sync/etcd/health.h"
+#include "sync/mirror/value_sizes.h"
 
 #define ETCD_USAGE_SAMPLES 3
 
@@ -18,11 +23,15 @@ struct etcd_usage {
 	int64_t compacted;
 	/* The bytes in use at each of the last ticks, oldest first, plus those stored since. */
 	int64_t projected_bytes[ETCD_USAGE_SAMPLES];
+	int64_t copied_bytes;	 /* the most that one batch of a compaction may copy */
+	int64_t copied_revision; /* the last revision at which those values were live */
 };
 
 /* Call once a second. */
 void etcd_usage_tick(struct etcd_usage *usage, const struct etcd_health *health, int64_t compacted);
 void etcd_usage_add(struct etcd_usage *usage, int64_t bytes);
+/* Call before etcd_usage_headroom().  Values that are gone count until the next compaction. */
+void etcd_usage_note_values(struct etcd_usage *usage, const struct value_sizes *sizes);
 /* assumed_quota_bytes applies if etcd does not report its quota, unless etcd has outgrown it.
  * The disk is that of the mirrors.  Returns false if etcd does not report its size. */
 bool etcd_usage_headroom(const struct etcd_usage *usage, int64_t assumed_quota_bytes,

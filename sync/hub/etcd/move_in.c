@@ -94,13 +94,9 @@ static enum err check_seen(const struct twin_import *import, const char *site, i
 			   site, import->unseen ? ", for example " : "", import->first);
 }
 
-static enum err count_live(void *context, struct bytes key, int64_t version, bool is_live,
-			   enum layout_part copy)
+static enum err count_live(void *context, const struct filled_key *filled)
 {
-	(void)copy;
-	(void)key;
-	(void)version;
-	*(int64_t *)context += is_live;
+	*(int64_t *)context += filled->is_live;
 	return ERR_OK;
 }
 

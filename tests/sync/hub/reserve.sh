@@ -17,7 +17,7 @@ if [[ " $* " = *" disk "* && -z ${IN_NAMESPACE:-} ]]; then # a small disk needs 
 	IN_NAMESPACE=1 exec unshare -rm "$0" "$@"
 fi
 
-quota=$((32 << 20))
+quota=$((32 << 20)) junk_bytes=500000
 stall_is() { ask "$1" "any((.sites // .peers)[]; .site == \"$2\" and .link and .stalled == $3)" status; } # SERVER SITE CAUSE
 leads() { ctl "${ports[$1]}" put /probe 1 >/dev/null 2>&1; } # SERVER
 has_entry() { "$1" "$2" | grep -F "$3" >/dev/null; } # site|cloud OBJECT TEXT
@@ -48,8 +48,7 @@ prepare_hub() {
 		mount -t tmpfs -o size=64m,mode=700 none "$work/$hub" || skip "cannot mount a tmpfs"
 		trap 'umount -l "$work/disk"; servers_end' EXIT
 		;;
-	# A compaction copies the large values beside the keys of one batch. By default, that would double this small file.
-	etcd) etcd_start store "$etcd_bin" --quota-backend-bytes "$quota" --compaction-batch-limit 2 ;;
+	etcd) etcd_start store "$etcd_bin" --quota-backend-bytes "$quota" ;;
 	esac
 }
 
@@ -96,6 +95,13 @@ after_compaction() { # COMMAND...
 	"$@"
 }
 
+# A compaction copies the large values beside the rows that it deletes. etcd refuses writes if its file exceeds the quota.
+check_etcd_file() {
+	[ "$kind" = etcd ] || return 0
+	check "etcd: its file is within the quota after a compaction" after_compaction \
+		eval "ctl $cloud_port endpoint status -w json | jq -e '.[0].Status.dbSize < $quota'"
+}
+
 # The site keeps the objects that its twin has. Their new versions do not fit beside the old ones.
 make_objects_smaller() {
 	local count
@@ -121,10 +127,9 @@ for kind in "${@:-own}"; do
 	start_site "$big"
 	start_site "$quiet"
 	site kept a=kept
-	# etcd stores each object twice. Larger ones would fragment its small file by more than the reserve.
-	[ "$kind" = etcd ] && junk_bytes=125000 || junk_bytes=500000
 	put_junk 140 "$junk_bytes"
 	check_stall 1
+	check_etcd_file
 	if [ -n "${SMALLER:-}" ]; then
 		make_objects_smaller
 	else
@@ -134,6 +139,7 @@ for kind in "${@:-own}"; do
 		ctl "${ports[$big]}" del --prefix "$prefix/junk-" >/dev/null
 		patience=330 check "$kind: the site continues when it has shrunk" is_even "$big"
 	fi
+	check_etcd_file
 	site later a=later
 	check "$kind: its later writes arrive" has_entry cloud later later
 	check "$kind: the stall ends" stall_is "$hub" "$big" null

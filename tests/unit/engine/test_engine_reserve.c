@@ -57,6 +57,28 @@ static void test_a_site_that_rewrites_one_object_stalls_until_a_compaction(void 
 	expect_in_sync(BIG);
 }
 
+/* Returns whether a hub on etcd merges a first resync of 1.5 MiB in one step. */
+static bool first_resync_fits_etcd(size_t value_bytes)
+{
+	bool fits;
+
+	begin(true);
+	for (int i = 0; i < (int)(3 * MIB / 2 / value_bytes); i++)
+		put(BIG, i, value_bytes);
+	connect_all();
+	fits = is_even(at_hub(BIG));
+	pass_seconds(PAUSE_S_MAX);
+	expect_in_sync(BIG);
+	return fits;
+}
+
+static void test_a_resync_on_etcd_leaves_space_to_copy_large_objects(void **state)
+{
+	assert_true(first_resync_fits_etcd(VALUE_BYTES / 4));
+	end(state);
+	assert_false(first_resync_fits_etcd(VALUE_BYTES));
+}
+
 static void test_a_steady_site_never_stalls_in_a_hub_that_is_compacted(void **state)
 {
 	(void)state;
@@ -265,6 +287,7 @@ int main(void)
 		TEST(test_deletions_pass_the_backlog_of_a_stalled_site),
 		TEST(test_deletions_reach_a_hub_that_is_over_its_quota),
 		TEST(test_a_site_that_rewrites_one_object_stalls_until_a_compaction),
+		TEST(test_a_resync_on_etcd_leaves_space_to_copy_large_objects),
 		TEST(test_a_steady_site_never_stalls_in_a_hub_that_is_compacted),
 		TEST(test_a_first_resync_that_does_not_fit_waits_until_the_site_shrinks),
 		TEST(test_restarts_give_a_stalled_site_no_more_room),

@@ -24,7 +24,7 @@ static struct headroom room_with(int64_t free_bytes)
 static bool try_write(struct growth *growth, struct headroom *room, int64_t written_bytes,
 		      int64_t replaced_bytes)
 {
-	struct growth_request request = {{written_bytes, replaced_bytes, 0}, written_bytes, 0};
+	struct growth_request request = {{written_bytes, replaced_bytes, 0, 0}, written_bytes, 0};
 
 	if (!growth_admits(growth, room, &request))
 		return false;
@@ -203,6 +203,50 @@ static void test_an_unreported_quota_is_assumed_until_etcd_outgrows_it(void **st
 	assert_int_equal(etcd_free_bytes(&usage, QUOTA_BYTES), QUOTA_BYTES);
 }
 
+static void replace_values(struct etcd_usage *usage, struct value_sizes *sizes, int count,
+			   uint32_t old_bytes, uint32_t new_bytes)
+{
+	for (int i = 0; i < count; i++)
+		value_sizes_replace(sizes, old_bytes, new_bytes);
+	etcd_usage_note_values(usage, sizes);
+}
+
+static void test_etcd_keeps_space_to_copy_its_largest_values(void **state)
+{
+	const struct etcd_health health = {.in_use_bytes = 1000 * MB, .quota_bytes = 2000 * MB};
+	struct value_sizes sizes = {0};
+	struct etcd_usage usage = {0};
+
+	(void)state;
+	etcd_usage_tick(&usage, &health, 0);
+	replace_values(&usage, &sizes, 100000, 0, 4 * KIB);
+	assert_int_equal(etcd_free_bytes(&usage, INT64_MAX), 1000 * MB - 3000 * (int64_t)KIB);
+	replace_values(&usage, &sizes, 125, 4 * KIB, MIB);
+	assert_int_equal(etcd_free_bytes(&usage, INT64_MAX), 750 * MB - 2000 * (int64_t)KIB);
+	replace_values(&usage, &sizes, 300, 4 * KIB, MIB);
+	assert_int_equal(etcd_free_bytes(&usage, INT64_MAX), 250 * MB);
+	replace_values(&usage, &sizes, 425, MIB, 3 * MIB / 2);
+	assert_int_equal(etcd_free_bytes(&usage, INT64_MAX), 125 * MB);
+}
+
+static void test_deleted_values_may_be_copied_until_etcd_is_compacted(void **state)
+{
+	struct etcd_health health = {.in_use_bytes = 20 * MB, .revision = 10};
+	struct value_sizes sizes = {0};
+	struct etcd_usage usage = {0};
+
+	(void)state;
+	etcd_usage_tick(&usage, &health, 0);
+	replace_values(&usage, &sizes, 10, 0, MIB);
+	health.revision = 20;
+	etcd_usage_tick(&usage, &health, 10);
+	replace_values(&usage, &sizes, 10, MIB, 0);
+	assert_int_equal(etcd_free_bytes(&usage, INT64_MAX), 60 * MB);
+	etcd_usage_tick(&usage, &health, 20);
+	etcd_usage_note_values(&usage, &sizes);
+	assert_int_equal(etcd_free_bytes(&usage, INT64_MAX), 80 * MB);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -216,6 +260,8 @@ int main(void)
 		cmocka_unit_test(test_only_a_full_hub_admits_more_than_is_free),
 		cmocka_unit_test(test_a_record_keeps_the_growth),
 		cmocka_unit_test(test_writes_count_until_etcd_reports_them),
+		cmocka_unit_test(test_etcd_keeps_space_to_copy_its_largest_values),
+		cmocka_unit_test(test_deleted_values_may_be_copied_until_etcd_is_compacted),
 		cmocka_unit_test(test_an_unreported_quota_is_assumed_until_etcd_outgrows_it),
 	};
 
