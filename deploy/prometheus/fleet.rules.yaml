@@ -162,11 +162,11 @@ groups:
           description: "Sites that were removed after the snapshot may be admitted again. Check `kedge site list`, repeat those removals, then run `kedge site confirm-restore`."
           runbook_url: "docs/alerts.md#kedgehubetcdrestored"
       - alert: KedgeHubEtcdAlmostFull
-        expr: max by (job) (kedge_hub_etcd_database_bytes / (kedge_hub_etcd_quota_bytes > 0)) > 0.80
+        expr: max by (job) ((kedge_hub_etcd_peak_bytes or kedge_hub_etcd_database_bytes) / (kedge_hub_etcd_quota_bytes > 0)) > 0.80
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "the hubs' etcd uses {{ $value | humanizePercentage }} of its quota"
+          summary: "the hubs' etcd needs {{ $value | humanizePercentage }} of its quota"
           description: "etcd refuses writes when its database reaches the quota."
           runbook_url: "docs/alerts.md#kedgehubetcdfull"
       - alert: KedgeHubEtcdNotCompacted

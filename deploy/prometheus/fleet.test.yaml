@@ -84,7 +84,8 @@ tests:
       - {series: 'kedge_hub_etcd_silent_seconds{job="kedge",instance="b"}', values: '0 1 4 0 1 2x100'}
       - {series: 'kedge_hub_etcd_full{job="kedge",instance="a"}', values: '0x30 1x100'}
       - {series: 'kedge_hub_etcd_full{job="kedge",instance="b"}', values: '0x30 1x100'}
-      - {series: 'kedge_hub_etcd_database_bytes{job="kedge",instance="a"}', values: '70x20 81x100'}
+      - {series: 'kedge_hub_etcd_database_bytes{job="kedge",instance="a"}', values: '70x100'}
+      - {series: 'kedge_hub_etcd_peak_bytes{job="kedge",instance="a"}', values: '70x20 81x100'}
       - {series: 'kedge_hub_etcd_database_bytes{job="kedge",instance="b"}', values: '70x100'}
       - {series: 'kedge_hub_etcd_quota_bytes{job="kedge",instance="a"}', values: '100x100'}
       - {series: 'kedge_hub_etcd_quota_bytes{job="kedge",instance="b"}', values: '0x100'}

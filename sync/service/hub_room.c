@@ -10,6 +10,12 @@ static struct etcd_usage *usage_of(const struct sync_site *site)
 	return &service_of(site->config.context)->etcd_usage;
 }
 
+static void note_values(struct sync_daemon *daemon)
+{
+	etcd_usage_note_values(&service_of(daemon)->etcd_usage,
+			       mirrors_value_sizes(daemon->options.mirrors));
+}
+
 /* The hub's own quota stands in for that of an etcd that does not report one. */
 static bool read_headroom(void *context, struct headroom *ret_room)
 {
@@ -23,7 +29,7 @@ static bool read_headroom(void *context, struct headroom *ret_room)
 	}
 	if (!usage_of(site)->health.in_use_bytes) /* A site can connect before the next tick. */
 		hub_room_tick(daemon);
-	etcd_usage_note_values(usage_of(site), mirrors_value_sizes(daemon->options.mirrors));
+	note_values(daemon);
 	store_stats(daemon->store, &own);
 	return etcd_usage_headroom(usage_of(site), own.quota_bytes,
 				   store_disk_headroom_bytes(daemon->store), ret_room);
@@ -52,4 +58,6 @@ void hub_room_tick(struct sync_daemon *daemon)
 	const struct membership_status etcd = hub_membership_status(etcd_of(daemon)->membership);
 
 	etcd_usage_tick(&service_of(daemon)->etcd_usage, &etcd.health, etcd.compacted);
+	if (daemon->options.mirrors)
+		note_values(daemon);
 }

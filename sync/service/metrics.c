@@ -278,7 +278,8 @@ void metrics_make(struct sync_daemon *daemon)
 		fits = write_metric(daemon, &metrics[i], &text);
 	if (fits && daemon->is_hub)
 		fits = fleet_write_metrics(&service_of(daemon)->fleet, &text) &&
-		       hub_peers_write_metrics(etcd_of(daemon), &text);
+		       hub_peers_write_metrics(etcd_of(daemon), &service_of(daemon)->etcd_usage,
+					       &text);
 	if (!fits) {
 		buffer_fini(&text);
 		return;

@@ -11,6 +11,8 @@ static void add_etcd(struct sync_daemon *daemon, struct problems *problems)
 {
 	const struct membership_status etcd = hub_membership_status(etcd_of(daemon)->membership);
 	int used = percent_of(etcd.health.database_bytes, etcd.health.quota_bytes);
+	int peak = percent_of(etcd_usage_peak_bytes(&service_of(daemon)->etcd_usage),
+			      etcd.health.quota_bytes);
 
 	if (etcd.health.is_full)
 		problems_raise(problems, PROBLEM_HUB_ETCD_FULL,
@@ -18,6 +20,11 @@ static void add_etcd(struct sync_daemon *daemon, struct problems *problems)
 	else if (used >= THRESHOLD_ETCD_QUOTA_PERCENT)
 		problems_raise(problems, PROBLEM_HUB_ETCD_ALMOST_FULL,
 			       "The hubs' etcd has used %d%% of its quota.", used);
+	else if (peak >= THRESHOLD_ETCD_QUOTA_PERCENT)
+		problems_raise(problems, PROBLEM_HUB_ETCD_ALMOST_FULL,
+			       "The hubs' etcd has used %d%% of its quota, and may need %d%% to "
+			       "compact its large objects.",
+			       used, peak);
 	if (etcd.is_unavailable)
 		problems_raise(problems, PROBLEM_HUB_ETCD_AWAY,
 			       "This hub cannot use its etcd, so it serves no site: %s.",

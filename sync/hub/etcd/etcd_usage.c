@@ -36,6 +36,11 @@ void etcd_usage_note_values(struct etcd_usage *usage, const struct value_sizes *
 	usage->copied_revision = usage->health.revision;
 }
 
+int64_t etcd_usage_peak_bytes(const struct etcd_usage *usage)
+{
+	return MAX(usage->health.database_bytes, usage->health.in_use_bytes + usage->copied_bytes);
+}
+
 /* Not positive: there is no quota, or it is not known. */
 static int64_t quota_of(const struct etcd_health *health, int64_t assumed_bytes)
 {

@@ -32,6 +32,8 @@ void etcd_usage_tick(struct etcd_usage *usage, const struct etcd_health *health,
 void etcd_usage_add(struct etcd_usage *usage, int64_t bytes);
 /* Call before etcd_usage_headroom().  Values that are gone count until the next compaction. */
 void etcd_usage_note_values(struct etcd_usage *usage, const struct value_sizes *sizes);
+/* Returns the size that etcd's file may reach in its next compaction. */
+int64_t etcd_usage_peak_bytes(const struct etcd_usage *usage);
 /* assumed_quota_bytes applies if etcd does not report its quota, unless etcd has outgrown it.
  * The disk is that of the mirrors.  Returns false if etcd does not report its size. */
 bool etcd_usage_headroom(const struct etcd_usage *usage, int64_t assumed_quota_bytes,

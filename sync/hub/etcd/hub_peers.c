@@ -394,7 +394,8 @@ void hub_peers_put_etcd(struct hub_etcd *etcd, struct out *out)
 	put_differences(etcd, out);
 }
 
-bool hub_peers_write_metrics(struct hub_etcd *etcd, struct buffer *out)
+bool hub_peers_write_metrics(struct hub_etcd *etcd, const struct etcd_usage *usage,
+			     struct buffer *out)
 {
 	const struct membership_status view = hub_membership_status(etcd->membership);
 	const struct metric_row rows[] = {
@@ -406,6 +407,9 @@ bool hub_peers_write_metrics(struct hub_etcd *etcd, struct buffer *out)
 		{"database_bytes",
 		 "Database size of the hub's etcd, at the member that the hub uses.",
 		 view.health.database_bytes},
+		{"peak_bytes",
+		 "Size that the database of the hub's etcd may reach in its next compaction.",
+		 etcd_usage_peak_bytes(usage)},
 		{"quota_bytes",
 		 "Database quota of the hub's etcd; 0 before etcd 3.6, which does not report it.",
 		 view.health.quota_bytes},

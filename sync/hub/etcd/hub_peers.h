@@ -16,6 +16,7 @@
 
 #include "shim/output/out.h"
 #include "sync/host/daemon.h"
+#include "sync/hub/etcd/etcd_usage.h"
 
 #define HUB_PEERS_BYTES_MAX (1024 * 1024) /* one report; etcd accepts 1.5 MB */
 #define HUB_PEERS_ALL_BYTES_MAX (16 * 1024 * 1024) /* all reports together */
@@ -49,6 +50,7 @@ void hub_peers_put_freshness(struct hub_etcd *etcd, struct out *out);
 void hub_peers_put_coverage(struct hub_etcd *etcd, struct out *out);
 /* Adds this hub's name and the state of its etcd; only for a hub with an etcd. */
 void hub_peers_put_etcd(struct hub_etcd *etcd, struct out *out);
-bool hub_peers_write_metrics(struct hub_etcd *etcd, struct buffer *out); /* kedge_hub_etcd_* */
+bool hub_peers_write_metrics(struct hub_etcd *etcd, const struct etcd_usage *usage,
+			     struct buffer *out); /* kedge_hub_etcd_* */
 
 #endif

@@ -225,6 +225,7 @@ static void test_etcd_keeps_space_to_copy_its_largest_values(void **state)
 	assert_int_equal(etcd_free_bytes(&usage, INT64_MAX), 750 * MB - 2000 * (int64_t)KIB);
 	replace_values(&usage, &sizes, 300, 4 * KIB, MIB);
 	assert_int_equal(etcd_free_bytes(&usage, INT64_MAX), 250 * MB);
+	assert_int_equal(etcd_usage_peak_bytes(&usage), 1750 * MB);
 	replace_values(&usage, &sizes, 425, MIB, 3 * MIB / 2);
 	assert_int_equal(etcd_free_bytes(&usage, INT64_MAX), 125 * MB);
 }
