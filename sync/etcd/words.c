@@ -21,7 +21,7 @@
 
 #define NO_NAME "cannot resolve the host name. Check the address and DNS"
 #define NO_TLS "the server does not use TLS. Use http:// and no certificates"
-#define TIMED_OUT "the request timed out. Check the network and firewalls"
+#define TIMED_OUT "the request timed out. Check the load on etcd, the network and firewalls"
 #define NO_COMMON_TLS \
 	"the server supports neither TLS 1.3 nor TLS 1.2 with ECDHE and AES-GCM or ChaCha20." \
 	" Check --cipher-suites of etcd"

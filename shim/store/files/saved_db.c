@@ -206,6 +206,11 @@ enum err saved_db_put_back(const char *data_dir, char problem[PROBLEM_BYTES])
 		e = remove_leftovers(data_dir, record.directory, problem);
 	if (!e && record.is_due)
 		e = move_into_place(data_dir, record.directory, problem);
+	else if (!e && record.is_missing)
+		log_warn("kedge does not use the copy of the deleted database that it saved, "
+			 "because " SEEN_NAME " was removed or has changed since. "
+			 "That copy may have writes that exist nowhere else",
+			 LOG_STRING("directory", record.directory));
 	return e ? e : forget(data_dir, record.directory, problem);
 }
 

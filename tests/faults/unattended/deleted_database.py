@@ -192,6 +192,8 @@ def reset_with_wal(site):
     server.start()
     server.put("new")
     require("the server starts empty", server.keys() == {"new"})
+    require("the log names the unused copy", any("does not use the copy" in line and "kedge.db.former-1" in line
+                                                 for line in server.log.read_text().splitlines()))
     require("the copy is kept", all((server.directory / "kedge.db.former-1" / name).exists()
                                     for name in ("kedge.db", "kedge.db-wal")))
 
