@@ -25,7 +25,7 @@ static const struct {
 		 "The hub is almost full, and refuses the changes of this site to "
 		 "keep space for the others. Delete or shrink objects at the site, or stop "
 		 "what rewrites them. That frees space when the hub or its etcd is next "
-		 "compacted. Otherwise free disk space at the hub, or raise "
+		 "compacted. Otherwise free disk space at the hub, defragment its etcd, or raise "
 		 "--quota-backend-bytes of the hub or its etcd."},
 	[STALL_STORE_DENIES] = {"permission-denied",
 				"etcd denies the writes of this hub. Grant its role read and write "

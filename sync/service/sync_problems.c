@@ -17,14 +17,14 @@ static void add_etcd(struct sync_daemon *daemon, struct problems *problems)
 	if (etcd.health.is_full)
 		problems_raise(problems, PROBLEM_HUB_ETCD_FULL,
 			       "The hubs' etcd is full, so changes from sites are not stored.");
-	else if (used >= THRESHOLD_ETCD_QUOTA_PERCENT)
-		problems_raise(problems, PROBLEM_HUB_ETCD_ALMOST_FULL,
-			       "The hubs' etcd has used %d%% of its quota.", used);
-	else if (peak >= THRESHOLD_ETCD_QUOTA_PERCENT)
+	else if (peak >= THRESHOLD_ETCD_QUOTA_PERCENT && peak > used)
 		problems_raise(problems, PROBLEM_HUB_ETCD_ALMOST_FULL,
 			       "The hubs' etcd has used %d%% of its quota, and may need %d%% to "
 			       "compact its large objects.",
 			       used, peak);
+	else if (used >= THRESHOLD_ETCD_QUOTA_PERCENT)
+		problems_raise(problems, PROBLEM_HUB_ETCD_ALMOST_FULL,
+			       "The hubs' etcd has used %d%% of its quota.", used);
 	if (etcd.is_unavailable)
 		problems_raise(problems, PROBLEM_HUB_ETCD_AWAY,
 			       "This hub cannot use its etcd, so it serves no site: %s.",
@@ -34,9 +34,9 @@ static void add_etcd(struct sync_daemon *daemon, struct problems *problems)
 			       "The hubs' etcd was restored from a snapshot. Sites that were "
 			       "removed after the snapshot may be admitted again.");
 	if (etcd.is_not_compacted)
-		problems_raise(
-			problems, PROBLEM_HUB_ETCD_NOT_COMPACTED,
-			"Nothing compacts the hubs' etcd, so it grows until it refuses writes.");
+		problems_raise(problems, PROBLEM_HUB_ETCD_NOT_COMPACTED,
+			       "The hubs' etcd has grown without a compaction. If nothing compacts "
+			       "it, it will refuse writes.");
 }
 
 /* The engine of the shared sites belongs to none of them. */

@@ -4,9 +4,10 @@
  * etcd's figures are a second or two old, and a site can write much in that time.  The estimate
  * therefore adds what this hub has stored since an earlier sample.
  *
- * etcd compares the size of its file with the quota, and a compaction can make that file grow: it
- * copies the values beside the rows that it deletes, and frees their old pages only afterwards.
- * The estimate counts the space for that copy as used.
+ * etcd compares the size of its file with the quota.  A value needs adjacent pages, so the file can
+ * grow although it has many free ones.  A compaction can make it grow too: it copies the values
+ * beside the rows that it deletes, and frees their old pages only afterwards.  The estimate
+ * therefore counts most free pages, and the space for that copy, as used.
  *
  * Ownership: zeroed memory.  Pure. */
 #ifndef SYNC_HUB_ETCD_ETCD_USAGE_H
@@ -21,7 +22,7 @@
 struct etcd_usage {
 	struct etcd_health health;
 	int64_t compacted;
-	/* The bytes in use at each of the last ticks, oldest first, plus those stored since. */
+	/* The file's size at each of the last ticks, oldest first, plus the bytes stored since. */
 	int64_t projected_bytes[ETCD_USAGE_SAMPLES];
 	int64_t copied_bytes;	 /* the most that one batch of a compaction may copy */
 	int64_t copied_revision; /* the last revision at which those values were live */

@@ -5,6 +5,7 @@
 # clients of the twins continue. The site continues too when it has shrunk. The arguments say what limits the hub.
 # SMALLER=1 makes the site's objects smaller instead of deleting them, so the hub has to merge them in steps.
 # COMPACT=1 compacts the hub between those steps, instead of waiting until it does so itself. etcd always needs that.
+# HOLES=1 first leaves many free pages in the hub's file, which are too scattered for large objects.
 # OLD_KEDGE=PROGRAM runs the sites with that release.
 # Ends with "N passed, N failed"; exit 77 = etcd cannot be built, or there are no mount namespaces.
 set -u
@@ -18,6 +19,7 @@ if [[ " $* " = *" disk "* && -z ${IN_NAMESPACE:-} ]]; then # a small disk needs 
 fi
 
 quota=$((32 << 20)) junk_bytes=500000
+[ -z "${HOLES:-}" ] || quota=$((128 << 20)) junk_bytes=1000000
 stall_is() { ask "$1" "any((.sites // .peers)[]; .site == \"$2\" and .link and .stalled == $3)" status; } # SERVER SITE CAUSE
 leads() { ctl "${ports[$1]}" put /probe 1 >/dev/null 2>&1; } # SERVER
 has_entry() { "$1" "$2" | grep -F "$3" >/dev/null; } # site|cloud OBJECT TEXT
@@ -102,6 +104,21 @@ check_etcd_file() {
 		eval "ctl $cloud_port endpoint status -w json | jq -e '.[0].Status.dbSize < $quota'"
 }
 
+# The first compaction leaves each object on pages of its own, so the second one frees them without moving the others.
+make_holes() {
+	python3 - "${ports[$big]}" "$prefix" <<-'END' || die "the site refuses a write"
+		import base64, json, os, sys, urllib.request
+		for i in range(3300):
+		    put = {"key": f"{sys.argv[2]}/small-{i % 2}-{i}".encode(), "value": os.urandom(12000)}
+		    body = json.dumps({name: base64.b64encode(data).decode() for name, data in put.items()})
+		    urllib.request.urlopen(f"http://127.0.0.1:{sys.argv[1]}/v3/kv/put", body.encode()).close()
+	END
+	check "$kind: the small objects fit" is_even "$big"
+	after_compaction ctl "${ports[$big]}" del --prefix "$prefix/small-0-" >/dev/null
+	check "$kind: the twin loses half of them" has_keys store "/sites/$big$prefix/small-" 1650
+	after_compaction true
+}
+
 # The site keeps the objects that its twin has. Their new versions do not fit beside the old ones.
 make_objects_smaller() {
 	local count
@@ -127,6 +144,7 @@ for kind in "${@:-own}"; do
 	start_site "$big"
 	start_site "$quiet"
 	site kept a=kept
+	[ -z "${HOLES:-}" ] || make_holes
 	put_junk 140 "$junk_bytes"
 	check_stall 1
 	check_etcd_file

@@ -171,9 +171,16 @@ static int64_t etcd_free_bytes(const struct etcd_usage *usage, int64_t disk_free
 	return room.free_bytes;
 }
 
+static struct etcd_health health_of(int64_t file_bytes, int64_t quota_bytes)
+{
+	return (struct etcd_health){.database_bytes = file_bytes,
+				    .in_use_bytes = file_bytes,
+				    .quota_bytes = quota_bytes};
+}
+
 static void test_writes_count_until_etcd_reports_them(void **state)
 {
-	struct etcd_health health = {.in_use_bytes = MB, .quota_bytes = 50 * MB};
+	struct etcd_health health = health_of(MB, 50 * MB);
 	struct etcd_usage usage = {0};
 
 	(void)state;
@@ -181,7 +188,7 @@ static void test_writes_count_until_etcd_reports_them(void **state)
 	etcd_usage_add(&usage, 9 * MB);
 	etcd_usage_tick(&usage, &health, 0);
 	assert_int_equal(etcd_free_bytes(&usage, QUOTA_BYTES), 40 * MB);
-	health.in_use_bytes = 5 * MB;
+	health = health_of(5 * MB, 50 * MB);
 	for (int i = 0; i < ETCD_USAGE_SAMPLES; i++)
 		etcd_usage_tick(&usage, &health, 0);
 	assert_int_equal(etcd_free_bytes(&usage, QUOTA_BYTES), 45 * MB);
@@ -190,7 +197,7 @@ static void test_writes_count_until_etcd_reports_them(void **state)
 
 static void test_an_unreported_quota_is_assumed_until_etcd_outgrows_it(void **state)
 {
-	struct etcd_health health = {.database_bytes = 60 * MB, .in_use_bytes = 10 * MB};
+	struct etcd_health health = health_of(10 * MB, 0);
 	struct etcd_usage usage = {0};
 	struct headroom room;
 
@@ -203,6 +210,33 @@ static void test_an_unreported_quota_is_assumed_until_etcd_outgrows_it(void **st
 	assert_int_equal(etcd_free_bytes(&usage, QUOTA_BYTES), QUOTA_BYTES);
 }
 
+static struct headroom room_with_free_pages(int64_t file_bytes, int64_t in_use_bytes)
+{
+	struct etcd_health health = health_of(file_bytes, 2048 * MB);
+	struct etcd_usage usage = {0};
+	struct headroom room;
+
+	health.in_use_bytes = in_use_bytes;
+	etcd_usage_tick(&usage, &health, 0);
+	assert_true(etcd_usage_headroom(&usage, 0, INT64_MAX, &room));
+	assert_int_equal(headroom_capacity_bytes(&room), 2048 * MB);
+	return room;
+}
+
+static void test_free_pages_of_etcd_count_little(void **state)
+{
+	const struct headroom filled = room_with_free_pages(1848 * MB, 1838 * MB),
+			      shrunk = room_with_free_pages(1848 * MB, 500 * MB);
+
+	(void)state;
+	assert_true(growth_is_limited(&filled));
+	assert_false(growth_is_limited(&shrunk));
+	assert_int_equal(shrunk.free_bytes, 300 * MB);
+	assert_int_equal(room_with_free_pages(1048 * MB, 500 * MB).free_bytes, 1128 * MB);
+	assert_int_equal(room_with_free_pages(2044 * MB, 500 * MB).free_bytes, 6 * MB);
+	assert_int_equal(room_with_free_pages(2049 * MB, 500 * MB).free_bytes, -MB);
+}
+
 static void replace_values(struct etcd_usage *usage, struct value_sizes *sizes, int count,
 			   uint32_t old_bytes, uint32_t new_bytes)
 {
@@ -213,7 +247,7 @@ static void replace_values(struct etcd_usage *usage, struct value_sizes *sizes, 
 
 static void test_etcd_keeps_space_to_copy_its_largest_values(void **state)
 {
-	const struct etcd_health health = {.in_use_bytes = 1000 * MB, .quota_bytes = 2000 * MB};
+	const struct etcd_health health = health_of(1000 * MB, 2000 * MB);
 	struct value_sizes sizes = {0};
 	struct etcd_usage usage = {0};
 
@@ -232,11 +266,12 @@ static void test_etcd_keeps_space_to_copy_its_largest_values(void **state)
 
 static void test_deleted_values_may_be_copied_until_etcd_is_compacted(void **state)
 {
-	struct etcd_health health = {.in_use_bytes = 20 * MB, .revision = 10};
+	struct etcd_health health = health_of(20 * MB, 0);
 	struct value_sizes sizes = {0};
 	struct etcd_usage usage = {0};
 
 	(void)state;
+	health.revision = 10;
 	etcd_usage_tick(&usage, &health, 0);
 	replace_values(&usage, &sizes, 10, 0, MIB);
 	health.revision = 20;
@@ -261,6 +296,7 @@ int main(void)
 		cmocka_unit_test(test_only_a_full_hub_admits_more_than_is_free),
 		cmocka_unit_test(test_a_record_keeps_the_growth),
 		cmocka_unit_test(test_writes_count_until_etcd_reports_them),
+		cmocka_unit_test(test_free_pages_of_etcd_count_little),
 		cmocka_unit_test(test_etcd_keeps_space_to_copy_its_largest_values),
 		cmocka_unit_test(test_deleted_values_may_be_copied_until_etcd_is_compacted),
 		cmocka_unit_test(test_an_unreported_quota_is_assumed_until_etcd_outgrows_it),
