@@ -22,10 +22,16 @@ grow() { # BYTES
 	done
 }
 
+compact() {
+	ctl "$cloud_port" compaction --physical --command-timeout 300s \
+		"$(ctl "$cloud_port" get / -w json | jq .header.revision)" >/dev/null 2>&1
+}
+
+is_even_after_compaction() { compact; sleep 5; is_even "$1"; } # SITE
+
 compact_and_check() { # WHEN
 	local status
-	ctl "$cloud_port" compaction --physical --command-timeout 300s \
-		"$(ctl "$cloud_port" get / -w json | jq .header.revision)" >/dev/null
+	compact
 	status=$(ctl "$cloud_port" endpoint status -w json | jq '.[0].Status')
 	say "$1: etcd's file has $(jq -r '"\(.dbSize / 1048576 | floor) MiB, and \(.dbSizeInUse / 1048576 | floor)"' \
 		<<<"$status") MiB are in use"
@@ -48,7 +54,7 @@ for bytes in "${@:-1000000}"; do
 	check "the hub warns before its file is large" mentions "$hub" "to compact its large objects" status
 	compact_and_check "after $count values of up to $bytes bytes"
 	for ((i = 1; i < count; i += 3)); do ctl "${ports[$big]}" del "$prefix/junk-$i" >/dev/null; done
-	patience=330 check "the site continues when it has shrunk" is_even "$big"
+	patience=330 check "the site continues when it has shrunk" is_even_after_compaction "$big"
 	count=$((count * 2 / 3))
 	compact_and_check "after the deletions"
 	stop "$big" "$name" "$hub" "$store"

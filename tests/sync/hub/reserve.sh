@@ -119,6 +119,12 @@ make_holes() {
 	after_compaction true
 }
 
+defragment() {
+	ctl "${ports[$big]}" del --range "$prefix/junk-011" "$prefix/junk." >/dev/null
+	ctl "$cloud_port" defrag >/dev/null
+	patience=330 check "$kind: the site uses the free pages after a defragmentation" is_even "$big"
+}
+
 # The site keeps the objects that its twin has. Their new versions do not fit beside the old ones.
 make_objects_smaller() {
 	local count
@@ -154,6 +160,7 @@ for kind in "${@:-own}"; do
 		crash "$hub"
 		start_hub
 		check_stall 2
+		[ -z "${HOLES:-}" ] || defragment
 		ctl "${ports[$big]}" del --prefix "$prefix/junk-" >/dev/null
 		patience=330 check "$kind: the site continues when it has shrunk" is_even "$big"
 	fi
