@@ -10,8 +10,10 @@
 struct store;
 
 struct headroom {
-	int64_t used_bytes; /* live data and history, without free pages */
-	int64_t free_bytes; /* below the quota or on the disk, whichever is less; may be < 0 */
+	int64_t used_bytes;  /* live data and history */
+	int64_t free_bytes;  /* below the quota or on the disk, whichever is less; may be < 0 */
+	int64_t spare_bytes; /* the part of used_bytes that is free, but may prove unusable */
+	int64_t peak_bytes;  /* with spare space: the size that the file may reach */
 	int64_t head;
 	int64_t compacted; /* the history up to this revision no longer takes space */
 };

@@ -72,6 +72,9 @@ static struct growth current(struct growth growth, const struct headroom *room)
 		return (struct growth){0};
 	drop_compacted(&growth.history, room);
 	drop_compacted(&growth.shrinking, room);
+	if (room->spare_bytes)
+		growth.live_bytes =
+			MIN(growth.live_bytes, MAX(room->peak_bytes - growth.peak_bytes, 0));
 	return growth;
 }
 
@@ -112,10 +115,11 @@ bool growth_admits(const struct growth *growth, const struct headroom *room,
 	       unstaged.free_bytes / GROWTH_SHARE;
 }
 
+/* The forecast counts on the spare space.  That is safe, because each step must be admitted too. */
 bool growth_admits_in_steps(const struct growth *growth, const struct headroom *room,
 			    int64_t net_bytes)
 {
-	int64_t left_bytes = room->free_bytes - net_bytes;
+	int64_t left_bytes = room->free_bytes + room->spare_bytes - net_bytes;
 	int64_t taken_bytes = MIN(net_bytes, reserve_bytes(room) - left_bytes); /* of the reserve */
 
 	return taken_bytes <= 0 ||
@@ -154,6 +158,8 @@ void growth_add(struct growth *growth, const struct headroom *room, struct growt
 	add_uncompacted(&growth->shrinking, room,
 			growth_shrinks(change) ? growth_stored_bytes(change)
 					       : change.tombstone_bytes);
+	if (!growth->live_bytes)
+		growth->peak_bytes = room->peak_bytes;
 	growth->live_bytes += change.written_bytes;
 	freed_bytes = MIN(growth->live_bytes, change.replaced_bytes);
 	growth->live_bytes -= freed_bytes;
@@ -176,7 +182,8 @@ static bool put_parts(const struct uncompacted *writes, struct buffer *buffer)
 bool growth_encode(const struct growth *growth, struct buffer *buffer)
 {
 	return wire_put_number(buffer, (uint64_t)growth->live_bytes) &&
-	       put_parts(&growth->history, buffer) && put_parts(&growth->shrinking, buffer);
+	       put_parts(&growth->history, buffer) && put_parts(&growth->shrinking, buffer) &&
+	       wire_put_number(buffer, (uint64_t)growth->peak_bytes);
 }
 
 static bool take(struct wire *wire, int64_t *ret_number)
@@ -204,7 +211,7 @@ struct growth growth_decode(struct bytes record)
 	struct wire wire = wire_of(record);
 	struct growth growth;
 	bool is_valid = take(&wire, &growth.live_bytes) && take_parts(&wire, &growth.history) &&
-			take_parts(&wire, &growth.shrinking);
+			take_parts(&wire, &growth.shrinking) && take(&wire, &growth.peak_bytes);
 
 	return is_valid ? growth : (struct growth){0};
 }

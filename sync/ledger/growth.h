@@ -13,6 +13,9 @@
  * site could fill the hub by rewriting one object.  Only those versions count against a change that
  * does not make the twin larger, so a site that has used up its share can still shrink slowly.
  *
+ * A store may have *spare* space, which only a write can prove usable.  Live bytes that went into
+ * it, and so did not make the store's file larger, are no growth.
+ *
  * Ownership: values; zeroed memory is no growth.  Pure. */
 #ifndef SYNC_LEDGER_GROWTH_H
 #define SYNC_LEDGER_GROWTH_H
@@ -33,6 +36,7 @@ struct growth {
 	int64_t live_bytes;
 	struct uncompacted history;   /* replaced versions */
 	struct uncompacted shrinking; /* tombstones, and the writes of changes that shrink */
+	int64_t peak_bytes;	      /* of the headroom, when live_bytes was last 0 */
 };
 
 struct growth_change {

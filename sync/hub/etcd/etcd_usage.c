@@ -87,7 +87,10 @@ bool etcd_usage_headroom(const struct etcd_usage *usage, int64_t assumed_quota_b
 	for (int i = 0; i < ETCD_USAGE_SAMPLES; i++)
 		room.used_bytes = MAX(room.used_bytes, usage->projected_bytes[i]);
 	if (quota_bytes > 0) {
+		room.peak_bytes = room.used_bytes + usage->copied_bytes;
 		room.used_bytes = quota_bytes - free_bytes_of(usage, quota_bytes, room.used_bytes);
+		room.spare_bytes =
+			MAX(room.used_bytes - usage->health.in_use_bytes - usage->copied_bytes, 0);
 		room.free_bytes = MIN(room.free_bytes, quota_bytes - room.used_bytes);
 	}
 	*ret_room = room;

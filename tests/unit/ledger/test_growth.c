@@ -149,7 +149,7 @@ static void test_only_a_full_hub_admits_more_than_is_free(void **state)
 
 static void test_a_record_keeps_the_growth(void **state)
 {
-	const struct growth growth = {1, {{{2, 3}, {4, 5}}}, {{{6, 7}, {8, 9}}}};
+	const struct growth growth = {1, {{{2, 3}, {4, 5}}}, {{{6, 7}, {8, 9}}}, 10};
 	struct buffer buffer = BUFFER_INIT(KIB);
 	struct growth decoded;
 
@@ -232,9 +232,36 @@ static void test_free_pages_of_etcd_count_little(void **state)
 	assert_true(growth_is_limited(&filled));
 	assert_false(growth_is_limited(&shrunk));
 	assert_int_equal(shrunk.free_bytes, 300 * MB);
+	assert_true(growth_admits_in_steps(&(struct growth){0}, &shrunk, 1200 * MB));
+	assert_false(growth_admits_in_steps(&(struct growth){0}, &shrunk, 1400 * MB));
 	assert_int_equal(room_with_free_pages(1048 * MB, 500 * MB).free_bytes, 1128 * MB);
 	assert_int_equal(room_with_free_pages(2044 * MB, 500 * MB).free_bytes, 6 * MB);
 	assert_int_equal(room_with_free_pages(2049 * MB, 500 * MB).free_bytes, -MB);
+}
+
+/* Returns how many values of 1 MiB a site may add to an etcd whose file has 1,900 MiB, of which 100
+ * are in use.  Each value makes the file larger by file_bytes. */
+static int count_admitted(int64_t file_bytes)
+{
+	const struct growth_request request = {.change.written_bytes = MB, .peak_bytes = MB};
+	struct growth growth = {0};
+
+	for (int count = 0;; count++) {
+		struct headroom room =
+			room_with_free_pages(1900 * MB + count * file_bytes, (100 + count) * MB);
+
+		assert_true(growth_is_limited(&room));
+		if (!growth_admits(&growth, &room, &request))
+			return count;
+		growth_add(&growth, &room, request.change);
+	}
+}
+
+static void test_values_that_reuse_free_pages_are_no_growth(void **state)
+{
+	(void)state;
+	assert_in_range(count_admitted(0), 1700, 1790);
+	assert_in_range(count_admitted(MB), 30, 50);
 }
 
 static void replace_values(struct etcd_usage *usage, struct value_sizes *sizes, int count,
@@ -297,6 +324,7 @@ int main(void)
 		cmocka_unit_test(test_a_record_keeps_the_growth),
 		cmocka_unit_test(test_writes_count_until_etcd_reports_them),
 		cmocka_unit_test(test_free_pages_of_etcd_count_little),
+		cmocka_unit_test(test_values_that_reuse_free_pages_are_no_growth),
 		cmocka_unit_test(test_etcd_keeps_space_to_copy_its_largest_values),
 		cmocka_unit_test(test_deleted_values_may_be_copied_until_etcd_is_compacted),
 		cmocka_unit_test(test_an_unreported_quota_is_assumed_until_etcd_outgrows_it),
