@@ -53,7 +53,6 @@ struct mirrors {
 	struct mirror_worker workers[WORKERS];
 	size_t worker_count;
 	struct open_stores open;
-	struct value_sizes sizes;
 	pthread_mutex_t lock;	/* guards the following fields */
 	pthread_cond_t due;	/* wakes the workers */
 	pthread_cond_t changed; /* wakes other threads */
@@ -365,11 +364,6 @@ const struct mirrors_config *mirrors_config(const struct mirrors *mirrors)
 	return &mirrors->config;
 }
 
-const struct value_sizes *mirrors_value_sizes(const struct mirrors *mirrors)
-{
-	return &mirrors->sizes;
-}
-
 /* --- sites ------------------------------------------------------------------------------------ */
 
 static void on_head(void *context)
@@ -417,7 +411,7 @@ enum err mirrors_acquire(struct mirrors *mirrors, const struct mirrors_site *sit
 				       .leader = mirrors->config.leader,
 				       .folder = mirrors->config.folder,
 				       .stamp = site->stamp,
-				       .sizes = &mirrors->sizes,
+				       .sizes = mirrors->config.sizes,
 				       .on_head = on_head,
 				       .on_work = on_work,
 				       .context = entry};

@@ -13,9 +13,10 @@
 struct mirrors;
 
 struct mirrors_config {
-	const struct etcd_access *access; /* this field and the next two are borrowed */
+	const struct etcd_access *access; /* all fields are borrowed */
 	const char *leader;
 	const char *folder;
+	struct value_sizes *sizes; /* counts the values of all mirrors */
 };
 
 /* Does not wait for etcd.  No site is acquired until etcd answers. */
@@ -24,7 +25,6 @@ enum err mirrors_open(const struct mirrors_config *config, struct mirrors **ret_
 void mirrors_close(struct mirrors *mirrors);
 
 const struct mirrors_config *mirrors_config(const struct mirrors *mirrors);
-const struct value_sizes *mirrors_value_sizes(const struct mirrors *mirrors);
 
 struct mirrors_site {
 	const char *site; /* borrowed until mirrors_release() */

@@ -13,7 +13,7 @@ static struct etcd_usage *usage_of(const struct sync_site *site)
 static void note_values(struct sync_daemon *daemon)
 {
 	etcd_usage_note_values(&service_of(daemon)->etcd_usage,
-			       mirrors_value_sizes(daemon->options.mirrors));
+			       mirrors_config(daemon->options.mirrors)->sizes);
 }
 
 /* The hub's own quota stands in for that of an etcd that does not report one. */

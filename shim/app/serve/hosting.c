@@ -18,6 +18,7 @@ struct hosting {
 	struct etcd_access access;
 	char leader[64]; /* this hub's name for operators, from its host or pod name */
 	char *folder;
+	struct value_sizes sizes;
 };
 
 static struct hosting hosting; /* a process runs one server */
@@ -68,7 +69,8 @@ enum err hosting_check(const struct config *config, char problem[PROBLEM_BYTES])
 bool hosting_open(struct program *program)
 {
 	const struct config *config = &program->config;
-	struct mirrors_config mirrors = {.access = &hosting.access, .leader = hosting.leader};
+	struct mirrors_config mirrors = {
+		.access = &hosting.access, .leader = hosting.leader, .sizes = &hosting.sizes};
 
 	if (config->sync_ca[0] &&
 	    enrol_hub_take_ca(config->data_dir, config->sync_ca, program->problem))

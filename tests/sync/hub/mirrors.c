@@ -110,7 +110,9 @@ static void on_lost(void *context)
 
 static _Noreturn void serve(const struct etcd_access *access, const char *folder, const char *name)
 {
-	const struct mirrors_config config = {.access = access, .leader = name, .folder = folder};
+	static struct value_sizes sizes;
+	const struct mirrors_config config = {
+		.access = access, .leader = name, .folder = folder, .sizes = &sizes};
 	char problem[STORE_PROBLEM_BYTES];
 	struct mirrors *mirrors;
 	struct mirrors_site wanted = {

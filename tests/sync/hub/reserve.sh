@@ -101,7 +101,7 @@ after_compaction() { # COMMAND...
 check_etcd_file() {
 	[ "$kind" = etcd ] || return 0
 	check "etcd: its file is within the quota after a compaction" after_compaction \
-		eval "ctl $cloud_port endpoint status -w json | jq -e '.[0].Status.dbSize < $quota'"
+		eval "ctl $cloud_port endpoint status -w json | holds '.[0].Status.dbSize < $quota'"
 }
 
 # The first compaction leaves each object on pages of its own, so the second one frees them without moving the others.
