@@ -13,8 +13,8 @@
 #define USABLE_SHARE_MIN 8
 #define FREE_PAGES_SHARE 2	  /* of the space that the file may still grow by */
 #define FREE_PAGES_QUOTA_SHARE 16 /* half of a hub's reserve (growth.h) */
-/* Up to this much of that space always counts for free pages, even if a compaction may need it.  A
- * small etcd would otherwise have no room to replace one large value by a smaller one. */
+/* A small etcd needs enough space to replace one large value by a smaller one.  Free pages may
+ * therefore count for half of this size, even if a compaction needs the rest of the quota. */
 #define STEP_BYTES (8 * (int64_t)MIB)
 
 void etcd_usage_tick(struct etcd_usage *usage, const struct etcd_health *health, int64_t compacted)
@@ -56,8 +56,8 @@ static int64_t quota_of(const struct etcd_health *health, int64_t assumed_bytes)
 	return health->database_bytes > assumed_bytes && !health->is_full ? 0 : assumed_bytes;
 }
 
-/* Free pages count only so little that the file stays within the quota if none of them is reused.
- * That is enough to take a hub out of its reserve once the site that filled it has shrunk. */
+/* Only a small share of the free pages counts, so the file stays within the quota even if etcd
+ * reuses none.  That share can take a hub out of its reserve once a site has shrunk. */
 static int64_t free_bytes_of(const struct etcd_usage *usage, int64_t quota_bytes,
 			     int64_t file_bytes)
 {
