@@ -38,6 +38,11 @@ outputs:
         writes, cause, because, do: >-
           Present while writes are refused: `refused`, the [cause](../alerts.md#kedgecommitsfail), an explanation and
           the remedy
+        kept-volumes: >-
+          The [kept volumes](deletions.md#kept-volumes), each with `volume`, `claim`, `size` and `until`, and at a hub
+          with `site`. A hub on etcd lists those of the sites that it serves.
+        more-kept-volumes: Present if a hub has not read all twins. `--site` selects one.
+        free-a-volume, keep-it-for-good: The commands for a kept volume, if there is one
         problems: The list of current [problems](#problems)
         problems-omitted: The number of problems that did not fit into 4 MiB, if there are any
         needs-operator: True if a problem has the severity `warning` or `critical`

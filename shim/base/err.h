@@ -16,6 +16,9 @@
 
 #include <stdbool.h>
 
+#define VOLUME_FREE_COMMAND \
+	"kubectl patch pv NAME -p '{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Delete\"}}'"
+
 /* gRPC status codes, as on the wire. */
 enum status {
 	STATUS_OK = 0,
@@ -155,7 +158,16 @@ enum status {
 	  " would delete the claim; read the StatefulSet again") \
 	X(OWNER_UNKNOWN, ANSWER, STATUS_ABORTED, \
 	  "kedge: this encrypted object is kept, because disk damage may have destroyed its" \
-	  " owner. To delete it, change it first, for example with `kubectl annotate`")
+	  " owner. To delete it, change it first, for example with `kubectl annotate`") \
+	X(VOLUME_NOT_KEPT_YET, ANSWER, STATUS_ABORTED, \
+	  "kedge: this volume is about to be kept, so that its data can be got back; try again") \
+	X(VOLUME_KEPT, ANSWER, STATUS_ABORTED, \
+	  "kedge: this volume is kept, so that `kedge undelete` can return it to its claim. To" \
+	  " delete it with its data now, run: " VOLUME_FREE_COMMAND) \
+	X(CLUSTER_IS_JOINED, ANSWER, STATUS_FAILED_PRECONDITION, \
+	  "kedge: this range deletion would erase the cluster both at the site and in its twin." \
+	  " To clear a site, run `kedge leave` there first. To erase a twin, run" \
+	  " `kedge site remove NAME --purge` at the hub")
 
 enum err {
 #define ERR_ENUM(name, kind, status, text) ERR_##name,

@@ -368,32 +368,33 @@ enum err store_submit(struct store *store, struct op *op)
 	return store_submit_chain(store, &one);
 }
 
-struct settling {
-	struct op op;
-	sem_t done;
-};
-
-static void settled(struct op *op)
+static void wake_owner(struct op *op)
 {
-	sem_post(&container_of(op, struct settling, op)->done);
+	sem_post(op->owner);
+}
+
+enum err store_run(struct store *store, struct op *op)
+{
+	sem_t done;
+	enum err e;
+
+	sem_init(&done, 0, 0);
+	op->owner = &done;
+	op->on_done = wake_owner;
+	e = store_submit(store, op);
+	if (!e) {
+		while (sem_wait(&done)) /* a signal came */
+			;
+		e = op->err;
+	}
+	op->owner = NULL;
+	sem_destroy(&done);
+	return e;
 }
 
 enum err store_settle(struct store *store)
 {
-	struct settling settling = {.op = {.kind = OP_SETTLE, .on_done = settled}};
-	enum err e;
-
-	if (!store->config.light)
-		return ERR_OK;
-	sem_init(&settling.done, 0, 0);
-	e = store_submit(store, &settling.op);
-	if (!e) {
-		while (sem_wait(&settling.done)) /* a signal came */
-			;
-		e = settling.op.err;
-	}
-	sem_destroy(&settling.done);
-	return e;
+	return store->config.light ? store_run(store, &(struct op){.kind = OP_SETTLE}) : ERR_OK;
 }
 
 /* --- properties ------------------------------------------------------------------------------ */

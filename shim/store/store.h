@@ -63,11 +63,14 @@ struct store_config {
 	struct store_consent consent;
 	deferred_judge_fn *light; /* NULL: every write is durable first */
 	bool defers_grants;	  /* with `light`: the grants of short leases are deferred too */
-	/* Called on the writer before each put of a client, unless it is NULL.  It may read through
-	 * `apply`.  Its error fails the whole op. */
-	enum err (*check_put)(struct apply *apply, struct bytes key, struct bytes value);
-	/* The same before a client deletes a single key that exists. */
-	enum err (*check_delete)(struct apply *apply, struct bytes key);
+	/* Called on the writer before each put of a client, unless it is NULL.  It may read rows and
+	 * write state records through `apply`.  Its error fails the whole op. */
+	enum err (*check_put)(void *context, struct apply *apply, struct bytes key,
+			      struct bytes value);
+	/* The same for each existing key that a client's request deletes, before any is deleted. */
+	enum err (*check_delete)(void *context, struct apply *apply, struct bytes key,
+				 bool is_of_range);
+	void *check_context;
 };
 
 #define STORE_PROBLEM_BYTES 512
@@ -93,6 +96,10 @@ void store_close(struct store *store);
 enum err store_submit(struct store *store, struct op *op);
 /* A chain of ops, by their nodes, with one wake-up; all or none, as above. */
 enum err store_submit_chain(struct store *store, struct inbox_chain *ops);
+
+/* Submits the op, waits for it, and returns its result.  It sets op->on_done and op->owner.  Not on
+ * the writer's thread, nor on a loop. */
+enum err store_run(struct store *store, struct op *op);
 
 /* Who may write what.  One state record says it (sync.h), and somebody above the store understands
  * it: he is asked on the writer before each op that has an asker.  An error is the op's answer. */

@@ -48,6 +48,9 @@ enum err apply_delete(struct apply *apply, struct bytes key, struct bytes meta, 
 enum err apply_own_put(struct apply *apply, const struct kv *kv, struct bytes meta);
 enum err apply_own_delete(struct apply *apply, struct bytes key, struct bytes meta, bool visible);
 enum err apply_note(struct apply *apply, struct bytes key);
+/* A put that is stamped like a client's, but that store_config.check_put does not see.  Slices of
+ * earlier reads become invalid.  Not for the hook. */
+enum err apply_client_put(struct apply *apply, const struct kv *kv);
 /* A lease that another store granted, for keys that follow: no alarm parts it from them.  One of
  * this id that is there stays as it is. */
 enum err apply_lease(struct apply *apply, int64_t id, int64_t ttl_seconds);

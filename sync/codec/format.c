@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+#define CBOR_TRUE 0xf5
+
 const struct format *format_of(enum object_format format)
 {
 	switch (format) {
@@ -134,4 +136,14 @@ bool column_id_take(struct wire *wire, struct column_id *ret_id)
 	ret_id->layout = (uint32_t)layout;
 	ret_id->part = (enum column_part)part;
 	return true;
+}
+
+bool item_is_true(const struct format *format, const struct item *item)
+{
+	if (format->format == OBJECT_JSON)
+		return bytes_equal(item->value, BYTES_LITERAL("true"));
+	if (format->format == OBJECT_CBOR)
+		return item->value.size == 1 && item->value.data[0] == CBOR_TRUE;
+	/* A tag of one byte and a varint. */
+	return item->whole.size == 2 && item->whole.data[1] == 1;
 }

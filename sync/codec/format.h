@@ -81,5 +81,7 @@ extern const struct format format_json;
 extern const struct format format_cbor;
 
 const struct format *format_of(enum object_format format);
+/* Whether the field is the boolean true. */
+bool item_is_true(const struct format *format, const struct item *item);
 
 #endif

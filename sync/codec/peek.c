@@ -5,8 +5,6 @@
 #include "sync/codec/format.h"
 #include "sync/limits.h"
 
-#define CBOR_TRUE 0xf5
-
 enum object_format peek_metadata_format(const struct column_id *id)
 {
 	if (id->layout == crc32c(0, BYTES_LITERAL("p")))
@@ -43,16 +41,6 @@ static bool read_inside(struct work *work, const struct format *format, const st
 	       format->read_fields(work, inside, ret_items);
 }
 
-static bool is_true(const struct format *format, const struct item *item)
-{
-	if (format->format == OBJECT_JSON)
-		return bytes_equal(item->value, BYTES_LITERAL("true"));
-	if (format->format == OBJECT_CBOR)
-		return item->value.size == 1 && item->value.data[0] == CBOR_TRUE;
-	/* A tag of one byte and a varint. */
-	return item->whole.size == 2 && item->whole.data[1] == 1;
-}
-
 enum err peek_column(const struct peek *peek, const struct column *column, struct arena *arena,
 		     struct peek_value *ret_peeked)
 {
@@ -75,7 +63,7 @@ enum err peek_column(const struct peek *peek, const struct column *column, struc
 			    : !bytes_equal(item->name, bytes_of_string(peek->name)))
 			continue;
 		ret_peeked->found = true;
-		ret_peeked->truth = is_true(format, item);
+		ret_peeked->truth = item_is_true(format, item);
 		if (!format->read_text(item->value, &ret_peeked->text))
 			ret_peeked->text = bytes_of(NULL, 0);
 	}

@@ -33,6 +33,14 @@ int64_t engine_revision(const struct engine *engine)
 	return store_settled(engine->store);
 }
 
+bool engine_is_undelivered(const struct engine *engine, int64_t revision)
+{
+	for (size_t i = 0; i < engine->record_count; i++)
+		if (engine->records[i].acked[GROUP_CORE] >= revision)
+			return false;
+	return !engine_has_controllers(engine) && list_is_empty(&engine->peers);
+}
+
 enum err engine_report_key(struct engine *engine, struct space_reader *reader,
 			   const struct scope *scope, struct bytes key, struct arena *arena,
 			   struct key_report *ret_report)

@@ -40,6 +40,9 @@ int64_t engine_revision(const struct engine *engine);
 /* No key of the engine's own key space was written after this revision. */
 int64_t engine_last_write(const struct engine *engine);
 
+/* At a hub: whether the site is disconnected, and had not acknowledged this revision before. */
+bool engine_is_undelivered(const struct engine *engine, int64_t revision);
+
 enum err engine_report_key(struct engine *engine, struct space_reader *reader,
 			   const struct scope *scope, struct bytes key, struct arena *arena,
 			   struct key_report *ret_report);

@@ -35,6 +35,8 @@ struct sync_options {
 	/* Where an etcd has the sites of profile twin; NULL: the store has them. */
 	struct mirrors *mirrors;
 	bool accepts_hub_decisions;
+	bool keeps_volumes;
+	int64_t keep_deleted_ms;
 	bool events; /* Kubernetes Events on objects that two sides wrote apart */
 	/* How this server is, for its hub to know; called on the daemon's loop.  NULL: not told. */
 	void (*health)(void *context, struct health *ret_health);

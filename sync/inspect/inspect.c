@@ -6,10 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static const struct {
-	const char *operation; /* follows "cannot" in an error, and precedes the subject */
-	void (*answer)(struct reply *reply);
-} actions[] = {
+static const struct inspect_action actions[] = {
 	[QUESTION_CONFLICTS] = {"list conflicts", conflicts_list},
 	[QUESTION_SHOW] = {"show", conflicts_show},
 	[QUESTION_EXPLAIN] = {"explain", conflicts_explain},
@@ -72,6 +69,12 @@ void inspect_free(struct inspect *inspect)
 void inspect_ask(struct inspect *inspect, const struct question *question, inspect_answer_fn *fn,
 		 void *context)
 {
+	inspect_run(inspect, &actions[question->action], question, fn, context);
+}
+
+void inspect_run(struct inspect *inspect, const struct inspect_action *action,
+		 const struct question *question, inspect_answer_fn *fn, void *context)
+{
 	struct reply *reply = calloc(1, sizeof(*reply));
 	enum err e;
 
@@ -82,7 +85,7 @@ void inspect_ask(struct inspect *inspect, const struct question *question, inspe
 	}
 	reply->inspect = inspect;
 	reply->question = *question;
-	reply->operation = actions[question->action].operation;
+	reply->operation = action->operation;
 	if (question->subject)
 		snprintf(reply->subject, sizeof(reply->subject), " %s", question->subject);
 	reply->fn = fn;
@@ -97,7 +100,7 @@ void inspect_ask(struct inspect *inspect, const struct question *question, inspe
 	if (e)
 		reply_error(reply, e);
 	else
-		actions[question->action].answer(reply);
+		action->answer(reply);
 	reply->is_asking = false;
 	if (!reply->waits)
 		reply_give(reply);

@@ -56,6 +56,17 @@ void inspect_set_warning(struct inspect *inspect, const char *warning);
 void inspect_ask(struct inspect *inspect, const struct question *question, inspect_answer_fn *fn,
 		 void *context);
 
+struct reply;
+
+struct inspect_action {
+	const char *operation; /* follows "cannot" in an error, and precedes the subject */
+	void (*answer)(struct reply *reply);
+};
+
+/* The same for a command of another module.  question->action is not used. */
+void inspect_run(struct inspect *inspect, const struct inspect_action *action,
+		 const struct question *question, inspect_answer_fn *fn, void *context);
+
 /* Rewrites an answer for the text form (text_view.h), as inspect_ask() does.  For callers that
  * combine JSON answers; has_all_sites: each row of a list names its site. */
 void inspect_to_text(struct out *out, bool has_all_sites);

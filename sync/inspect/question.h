@@ -35,6 +35,7 @@ struct question {
 	size_t limit;
 	bool all;
 	bool full;
+	bool forgets;	   /* of `kedge undelete` */
 	bool accepts_loss; /* a decision may make Kubernetes delete a volume or dependents */
 	bool is_dry_run;   /* a decision is prepared and reported, but not written */
 };

@@ -40,6 +40,8 @@ struct ledger_config {
 	struct bytes namespaces;
 	struct bytes twin; /* for a twin, the site's name as the rules use it; otherwise empty */
 	bool is_hub;
+	bool keeps_volumes;	 /* at a site: kept_volume.h */
+	int64_t keep_deleted_ms; /* deleted.h; 0: deleted objects are not kept */
 	/* If the store holds several sites: the prefix of this site's keys, "/sites/berlin", and of
 	 * its records, "berlin/" (space.h).  Both are empty if the site has the whole store.
 	 * `others` is the prefix of other spaces, for an engine that has all remaining keys. */

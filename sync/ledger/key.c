@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/ledger/key.h"
 
+#include "sync/ledger/kept_volume.h"
 #include "sync/ledger/service_token.h"
 
 /* Only a state that was stored without reference to the value is known. */
@@ -72,17 +73,22 @@ enum err key_has_other_object(const struct apply_row *row, struct bytes value, s
 enum err key_write(struct stamper *stamper, struct space_apply *apply, const struct key_write *row,
 		   struct row_meta *meta, struct arena *arena)
 {
-	struct space_row made = {
-		.kv = {.key = row->key, .value = row->shown.value, .lease = row->lease},
-		.is_deleted = !row->shown.present,
-		.is_visible = row->is_heard};
+	struct space_row made = {.kv = {.key = row->key, .lease = row->lease},
+				 .is_deleted = !row->shown.present,
+				 .is_visible = row->is_heard};
+	struct shown shown = row->shown;
 	enum err e = stamper_reserve(stamper, space_revision(apply));
 
+	if (!e && stamper->config.keeps_volumes)
+		e = kept_volume_note_merge(stamper, apply, row, arena, &shown);
+	if (!e && row->is_heard && !shown.present && row->before->live)
+		e = deleted_note(stamper, apply, row->key, row->before->kv.value, false);
+	made.kv.value = shown.value;
 	if (!e)
-		e = meta_encode(row->state, &row->shown, arena, &meta->state);
+		e = meta_encode(row->state, &shown, arena, &meta->state);
 	if (!e)
-		e = stamper_row(stamper, meta, space_revision(apply), row->key, row->shown.value,
-				arena, &made.meta);
+		e = stamper_row(stamper, meta, space_revision(apply), row->key, shown.value, arena,
+				&made.meta);
 	return e ? e : space_write(apply, &made);
 }
 
@@ -104,7 +110,8 @@ enum err key_read_state(struct open_key *open, const struct object *object)
 
 enum err key_rewrite(struct open_key *open, struct shown shown, bool is_heard)
 {
-	const struct key_write row = {open->key, &open->state, shown, open->row.kv.lease, is_heard};
+	const struct key_write row = {open->key,	  &open->state, shown,
+				      open->row.kv.lease, is_heard,	&open->row};
 	enum err e = space_next_revision(open->apply);
 
 	open->meta.merged = true;

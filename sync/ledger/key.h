@@ -54,6 +54,7 @@ struct key_write {
 	struct shown shown; /* what clients see afterwards; a deletion if not present */
 	int64_t lease;
 	bool is_heard; /* the visible value changes, so watchers get an event */
+	const struct apply_row *before;
 };
 
 /* Writes the row at the current revision, which it reserves.  It adds the state and the tag to

@@ -16,7 +16,7 @@ static const char *const prefixes[] = {
 	[RECORD_DELIVER] = "deliver/",	 [RECORD_STAGED] = "staged:",
 	[RECORD_NEEDS] = "needs:",	 [RECORD_WITHDRAWN] = "withdrawn:",
 	[RECORD_INTACT] = "intact:",	 [RECORD_STOPPED] = "stopped:",
-	[RECORD_BASE] = "base:",
+	[RECORD_BASE] = "base:",	 [RECORD_DELETED] = "deleted:",
 };
 
 static void add(struct record_name *name, const void *data, size_t size)
@@ -120,13 +120,18 @@ struct record_name record_journal(int64_t revision, uint32_t number)
 	return name;
 }
 
-bool record_is_journal(struct bytes name)
+bool record_is_saved_value(struct bytes name)
 {
-	struct record_name from, end;
+	return slice_skip(&name, prefixes[RECORD_JOURNAL]) ||
+	       slice_skip(&name, prefixes[RECORD_DELETED]);
+}
 
-	record_range(RECORD_JOURNAL, &from, &end);
-	return bytes_compare(name, record_bytes(&from)) >= 0 &&
-	       bytes_compare(name, record_bytes(&end)) < 0;
+struct record_name record_deleted(int64_t revision, struct bytes key)
+{
+	struct record_name name = record_of_key(RECORD_DELETED, key);
+
+	add(&name, &(uint64_t){htobe64((uint64_t)revision)}, 8);
+	return name;
 }
 
 struct record_name record_of_key(enum record_kind kind, struct bytes key)

@@ -43,6 +43,7 @@
  *   delivers-since              when a hub on etcd began to deliver APIServices (review_twin.c)
  *   shed                        keys whose conflicting versions were too large (shed_keys.h)
  *   siblings/KEY                there are siblings, and whether somebody should look at them
+ *   deleted:REVISION KEY        a deleted object (deleted.h)
  *   journal/REVISION NUMBER     siblings that a write superseded unseen
  *
  * A new kind of record ends with a colon.  On a hub from release 0.2.0, the shared sites have no
@@ -70,8 +71,10 @@ struct record_name record_linked(const struct site *site);
 struct record_name record_barrier(enum group group);
 struct record_name record_cluster(enum group group);
 struct record_name record_journal(int64_t revision, uint32_t number);
-bool record_is_journal(struct bytes name);
-/* The name borrows the key. */
+/* Whether the record only preserves a value, so that it does no harm without its commit. */
+bool record_is_saved_value(struct bytes name);
+/* The next two names borrow the key. */
+struct record_name record_deleted(int64_t revision, struct bytes key);
 struct record_name record_staged(const struct site *peer, enum group group, struct bytes key);
 struct record_name record_reveal(void);
 /* Whether one of those two functions made the name. */
@@ -91,7 +94,8 @@ enum record_kind {
 	RECORD_INTACT,
 	RECORD_STOPPED,
 	RECORD_BASE,
-	RECORD_WITHDRAWN
+	RECORD_WITHDRAWN,
+	RECORD_DELETED
 };
 
 void record_range(enum record_kind kind, struct record_name *ret_from, struct record_name *ret_end);

@@ -9,6 +9,7 @@
 #include "sync/causal/hlc.h"
 #include "sync/ledger/config.h"
 #include "sync/ledger/definition.h"
+#include "sync/ledger/deleted.h"
 #include "sync/ledger/identity.h"
 #include "sync/ledger/row_meta.h"
 #include "sync/ledger/scope.h"
@@ -72,6 +73,7 @@ struct stamper {
 	_Atomic int64_t gap_begin, gap_end;
 	struct arena arena; /* of one row */
 	struct definition definition;
+	struct deleted_usage deleted;
 	uint32_t journal_number; /* makes names of one revision differ */
 	_Atomic uint64_t closed_siblings;
 	_Atomic uint64_t journal_bytes; /* written since the start */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* overflow.c - sends what does not fit into a commit's transaction in earlier transactions: copies
- * of long values, and journal entries if they are many or long.
+ * of long values, and journal entries and deleted objects if they are many or long.
  *
  * If the commit never follows, nothing reads such a copy, and the journal has an extra entry.  A
  * hub that has lost the site changes nothing here, and learns of the loss from the commit that

@@ -45,4 +45,8 @@ enum err sync_daemon_wait(struct sync_daemon *daemon, const char *site,
 bool sync_daemon_ask_all(struct sync_daemon *daemon, const struct question *question,
 			 struct out *out, char problem[SYNC_PROBLEM_BYTES]);
 
+/* At a hub, appends the kept volumes of the named twin, or of all twins if `name` is NULL.  Returns
+ * false if that would take too long, or a twin cannot be read. */
+bool sync_daemon_list_kept_volumes(struct sync_daemon *daemon, const char *name, json_t *volumes);
+
 #endif

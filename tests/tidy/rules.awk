@@ -8,7 +8,7 @@ function report(rule, what) { printf "%s:%d %s: %s\n", FILENAME, FNR, rule, what
 BEGIN {
 	split("shim/base shim/output api shim/index shim/store shim/net shim/watch shim/auth shim/snapshot shim/repair shim/rpc shim/metrics" \
 	      " shim/pair sync sync/causal sync/codec sync/object sync/reconcile sync/merge sync/message sync/rules sync/ledger" \
-	      " sync/engine sync/query sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/fleet" \
+	      " sync/engine sync/query sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/fleet sync/undo" \
 	      " sync/access sync/host sync/hub/etcd sync/hub sync/service" \
 	      " shim/app/config shim/app/runtime shim/app/cli shim/app/status shim/app/client" \
 	      " shim/app/machine shim/app/doctor" \

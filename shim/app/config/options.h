@@ -73,6 +73,12 @@
 	X("auto-compaction-mode", auto_compaction_mode, STRING, "periodic",                        \
 	  "periodic (the retention is a duration, in hours if it has no unit) or revision (the"    \
 	  " retention is a number of revisions).")                                                 \
+	X("keep-volumes", keep_volumes_ns, DURATION, "168h",                                       \
+	  "At a site or a pair, the longest time for which a volume with the reclaim policy"       \
+	  " Delete is kept after it has lost its claim. 0 keeps no further volumes.")              \
+	X("keep-deleted", keep_deleted_ns, DURATION, "168h",                                       \
+	  "At a site or a hub, the time for which `kedge undelete` can restore a deleted object."  \
+	  " 0 keeps none, and erases those that are kept.")                                        \
 	X("run-as-owner", run_as_owner, BOOL, "false",                                             \
 	  "When started as root, switch to the user who owns the data directory. Intended for"     \
 	  " containers.")                                                                          \

@@ -250,6 +250,9 @@ static void on_tick(void *context)
 	else if (!program->degraded_ns)
 		program->degraded_ns = clock_now_ns(&clock_system);
 	pair_set_problems(program->pair, &problems);
+	volume_keeper_set_peer_wish(program->keeper,
+				    transport_exchange_volume(pair_transport(program->pair),
+							      volume_keeper_wish(program->keeper)));
 	pair_term_save(&program->member->term);
 	forward_refresh(program->forward);
 	lost_site_tick(program);

@@ -29,6 +29,7 @@
 #include "shim/snapshot/verifier.h"
 #include "shim/watch/hub.h"
 #include "sync/service/service.h"
+#include "sync/undo/volume_keeper.h"
 
 #include <limits.h>
 #include <stdatomic.h>
@@ -63,7 +64,9 @@ struct program {
 	struct call_metrics calls;
 	struct compactor *compactor;
 	struct verifier *verifier;
-	struct index *last_index; /* of a store that has stopped at last_head for a repair */
+	struct volume_keeper *keeper;  /* NULL in a single server without sync */
+	struct store_stamp sync_stamp; /* zeroed without sync */
+	struct index *last_index;      /* of a store that has stopped at last_head for a repair */
 	int64_t last_head;
 	struct mirrors *mirrors;	/* NULL: the store has a hub's sites */
 	struct sync_daemon *sync;	/* NULL: this folder takes no part */

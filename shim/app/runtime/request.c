@@ -180,6 +180,7 @@ bool request_parse(const struct request_type *types, char *const *words, int wor
 		{"--dry-run", .is_set = &request->is_dry_run},
 		{"--for", .value = &parser.state},
 		{"--force", .is_set = &request->is_forced},
+		{"--forget", .is_set = &request->question.forgets},
 		{"--from", .value = &request->question.from},
 		{"--full", .is_set = &request->question.full},
 		{"--hold", .is_set = &request->holds},

@@ -92,6 +92,7 @@ static void end_loop(struct program *program)
 static void stop_all(struct program *program)
 {
 	self_check_stop(&program->self_check);
+	volume_keeper_halt(program->keeper);
 	admin_stop(program->admin);
 	program->stop_control.fn = stop_control;
 	if (program->control || program->audit_left.data_dir)
@@ -107,6 +108,7 @@ static void stop_all(struct program *program)
 	verifier_stop(program->verifier);
 	if (program->store_started)
 		store_stop(program->store);
+	volume_keeper_stop(program->keeper);
 	if (!program->loop_started)
 		stop_timers(&program->stop_timers);
 	admin_close(program->admin);
@@ -116,6 +118,7 @@ static void stop_all(struct program *program)
 		rpc_server_fini(&program->rpc);
 	call_metrics_fini(&program->calls);
 	compactor_free(program->compactor);
+	volume_keeper_free(program->keeper);
 	sync_daemon_free(program->sync);
 	hosting_close(program);
 	control_free(program->control);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* start.c - the startup of `kedge serve`. */
+#include "shim/app/serve/guards.h"
 #include "shim/app/serve/internal.h"
 
 #include "shim/app/config/token_config.h"
@@ -22,10 +23,7 @@
 #include "shim/base/loss_note.h"
 #include "shim/pair/pair.h"
 #include "shim/store/files/datadir.h"
-#include "sync/engine/recovery/encrypted_guard.h"
 #include "sync/host/replacement.h"
-#include "sync/kube/claim_guard.h"
-#include "sync/kube/takeover_guard.h"
 #include "sync/rules/heartbeat.h"
 
 #include <stdio.h>
@@ -99,6 +97,8 @@ static bool open_sync(struct program *program)
 		.mirrors = program->mirrors,
 		.events = config->sync_events,
 		.accepts_hub_decisions = config->sync_hub_decisions,
+		.keeps_volumes = config->keep_volumes_ns > 0,
+		.keep_deleted_ms = config->keep_deleted_ns / NS_PER_MS,
 		.health = get_health,
 		.check_store = check_store,
 		.health_context = program,
@@ -122,13 +122,6 @@ static bool open_sync_unless_damaged(struct program *program)
 		return is_open && open_sync(program);
 	program->problem[0] = 0;
 	return true;
-}
-
-static enum err check_replicated_put(struct apply *apply, struct bytes key, struct bytes value)
-{
-	enum err e = takeover_guard_check(apply, key, value);
-
-	return e ? e : claim_guard_check(apply, key, value);
 }
 
 /* Corruption in the database is counted as a fault, unlike that in a certificate or a list. */
@@ -161,9 +154,6 @@ static bool open_store(struct program *program, const struct seen *before)
 		.clock = &clock_system,
 		.listener = program_listener(program),
 		.consent = pair_consent(program->pair),
-		.check_put =
-			will_sync || program->pair ? check_replicated_put : takeover_guard_check,
-		.check_delete = will_sync ? encrypted_guard_check : NULL,
 	};
 	static char why[PROBLEM_BYTES]; /* static, because the store keeps the pointer */
 	enum err e;
@@ -178,9 +168,11 @@ static bool open_store(struct program *program, const struct seen *before)
 	else if (program->config.light_leases)
 		log_info("light-leases has no effect without light-writes or pair-light-writes");
 	if (program->sync)
-		config.stamp = sync_daemon_stamp(program->sync);
+		config.stamp = program->sync_stamp = sync_daemon_stamp(program->sync);
 	config.stamp = divergence_merge_stamp(program, config.stamp);
-	e = sync_recovery_check_lost(config.data_dir, program->problem);
+	e = guards_configure(program, &config);
+	if (!e)
+		e = sync_recovery_check_lost(config.data_dir, program->problem);
 	if (!e)
 		e = store_open(&config, &program->store, program->problem);
 	/* A pair raises an incident instead. */
@@ -484,5 +476,7 @@ bool serve_start(struct program *program)
 		e = pair_start(program->pair, program->verifier);
 	if (!e)
 		e = start_self_check(program);
+	if (!e)
+		e = volume_keeper_start(program->keeper, program->store);
 	return e ? fail_with(program, err_text(e)) : true;
 }

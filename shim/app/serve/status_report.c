@@ -2,6 +2,7 @@
 #include "shim/app/serve/status_report.h"
 
 #include "shim/app/status/server_problems.h"
+#include "sync/service/asks.h"
 #include "sync/service/sync_problems.h"
 
 #define TEXT_PROBLEMS_MAX 20 /* a large fleet would fill the terminal */
@@ -40,6 +41,25 @@ static void put_text(const struct problems *problems, struct out *out)
 	if (problems->count > TEXT_PROBLEMS_MAX)
 		out_format(out, "more-problems", "%zu; use --output json to list all",
 			   problems->count - TEXT_PROBLEMS_MAX);
+}
+
+void status_report_volumes(struct program *program, const struct control_request *request,
+			   struct out *out)
+{
+	json_t *volumes = volume_keeper_list(program->keeper);
+	bool is_complete = !program->sync || !volumes ||
+			   sync_daemon_list_kept_volumes(program->sync, request->site, volumes);
+
+	if (json_array_size(volumes) || request->to.form == OUT_JSON)
+		out_json(out, "kept-volumes", json_incref(volumes));
+	if (!is_complete)
+		out_format(out, "more-kept-volumes", "not all sites were read; add --site NAME");
+	if (json_array_size(volumes)) {
+		out_format(out, "free-a-volume", "%s", VOLUME_FREE_COMMAND);
+		out_format(out, "keep-it-for-good", "kubectl annotate pv NAME %s-",
+			   KEPT_UNTIL_ANNOTATION);
+	}
+	json_decref(volumes);
 }
 
 void status_report_problems(struct program *program, enum out_form form, struct out *out)

@@ -64,6 +64,7 @@ void transport_send_beat(struct transport_conn *conn)
 	beat.number = transport->number;
 	beat.heard = conn->heard;
 	beat.stalled_ms = transport->is_stalled ? TRANSPORT_STALLED_MS : 0;
+	beat.volume_to_free = atomic_load(&transport->volume_to_free);
 	envelope.beat = &beat;
 	pthread_mutex_lock(&transport->lock);
 	transport_send_control(conn, &envelope);
@@ -249,6 +250,7 @@ static void handle_beat(struct transport_conn *conn, const Kedge__Pair__PairBeat
 		transport->confirmed = conn->confirmed;
 	conn->is_fit = beat->stalled_ms < TRANSPORT_STALLED_MS;
 	transport->is_peer_stalled = !conn->is_fit;
+	atomic_store(&transport->peer_volume_to_free, beat->volume_to_free);
 	if (!conn->is_fit && transport->session)
 		declare_unreachable(transport, "its disk is not responding");
 	else
@@ -440,6 +442,12 @@ uint64_t transport_session(struct transport *transport)
 	session = transport->session;
 	pthread_mutex_unlock(&transport->lock);
 	return session;
+}
+
+uint64_t transport_exchange_volume(struct transport *transport, uint64_t own)
+{
+	atomic_store(&transport->volume_to_free, own);
+	return transport_session(transport) ? atomic_load(&transport->peer_volume_to_free) : 0;
 }
 
 enum err transport_send(struct transport *transport, uint64_t session,

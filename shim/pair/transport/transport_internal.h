@@ -79,6 +79,7 @@ struct transport {
 	bool is_unreachable;
 	bool is_stalled;
 	bool is_peer_stalled;
+	_Atomic uint64_t volume_to_free, peer_volume_to_free;
 	char problem[TRANSPORT_PROBLEM_BYTES];
 
 	pthread_mutex_t lock; /* guards sending on all connections, and the following fields */

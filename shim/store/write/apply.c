@@ -16,7 +16,7 @@ enum err apply_get_or_lost(struct apply *apply, struct bytes key, struct apply_r
 	return batch_get(apply->batch, key, ret_row);
 }
 
-static enum err apply_write(struct apply *apply, struct row_write write)
+static enum err copy_and_write(struct apply *apply, struct row_write write)
 {
 	struct arena *scratch = &apply->batch->scratch;
 
@@ -24,8 +24,19 @@ static enum err apply_write(struct apply *apply, struct row_write write)
 	if (!arena_copy(scratch, write.key, &write.key) ||
 	    !arena_copy(scratch, write.value, &write.value))
 		return fault(ERR_NOMEM, "a row of %zu bytes", write.value.size);
-	write.has_meta = true;
 	return batch_write(apply->batch, &write);
+}
+
+static enum err apply_write(struct apply *apply, struct row_write write)
+{
+	write.has_meta = true;
+	return copy_and_write(apply, write);
+}
+
+enum err apply_client_put(struct apply *apply, const struct kv *kv)
+{
+	return copy_and_write(
+		apply, (struct row_write){.key = kv->key, .value = kv->value, .lease = kv->lease});
 }
 
 enum err apply_put(struct apply *apply, const struct kv *kv, struct bytes meta, bool visible)

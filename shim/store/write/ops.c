@@ -114,7 +114,8 @@ static enum err check_value(struct batch *batch, const struct row_write *write)
 
 	if (!batch->store->config.check_put)
 		return ERR_OK;
-	e = batch->store->config.check_put(&apply, write->key, write->value);
+	e = batch->store->config.check_put(batch->store->config.check_context, &apply, write->key,
+					   write->value);
 	batch_forget_reads(batch);
 	return e;
 }
@@ -178,15 +179,18 @@ static enum err delete_prevs(struct batch *batch, const struct bytes *keys, stru
 	return e;
 }
 
-static enum err check_delete(struct batch *batch, struct bytes key)
+static enum err check_deletes(struct batch *batch, const struct delete_op *op,
+			      const struct bytes *keys, size_t count)
 {
+	const struct store_config *config = &batch->store->config;
 	struct apply apply = {.batch = batch, .in_hook = true};
-	enum err e;
+	enum err e = ERR_OK;
 
-	if (!batch->store->config.check_delete)
-		return ERR_OK;
-	e = batch->store->config.check_delete(&apply, key);
-	batch_forget_reads(batch);
+	for (size_t i = 0; config->check_delete && i < count && !e; i++) {
+		e = config->check_delete(config->check_context, &apply, keys[i],
+					 !range_is_single(op->end));
+		batch_forget_reads(batch);
+	}
 	return e;
 }
 
@@ -197,15 +201,16 @@ enum err batch_delete(struct batch *batch, const struct delete_op *op, struct ar
 	struct bytes *keys, one = op->key;
 	struct version room;
 	size_t count;
-	enum err e;
+	enum err e = ERR_OK;
 
 	if (range_is_single(op->end)) {
 		keys = &one;
 		count = live_version(batch, op->key, &room) != NULL;
-		e = count ? check_delete(batch, op->key) : ERR_OK;
 	} else {
 		e = batch_keys(batch, op->key, op->end, &keys, &count);
 	}
+	if (!e)
+		e = check_deletes(batch, op, keys, count);
 	if (e)
 		return e;
 	result.deleted = (int64_t)count;

@@ -35,8 +35,8 @@ static enum err stamp_as_new(struct open_key *open)
 	const struct state nothing = {0};
 	struct write write = {.old = &nothing, .value = open->row.kv.value};
 	struct row_meta meta = {.merged = true, .touches = &write.dot, .touch_count = 1};
-	struct key_write row = {open->key, &open->state, key_shown(&open->row), open->row.kv.lease,
-				false};
+	struct key_write row = {open->key,	    &open->state, key_shown(&open->row),
+				open->row.kv.lease, false,	  &open->row};
 	struct key_policy policy;
 	enum group group;
 	enum err e = space_next_revision(open->apply);

@@ -51,6 +51,7 @@ static enum err read_stored(struct engine *engine, struct arena *arena, struct b
 static void summary_done(struct job *base, enum err e)
 {
 	(void)e;
+	base->engine->review.deleted.is_counted = false;
 	if (base->peer)
 		base->peer->local_rules.is_saving = false;
 }

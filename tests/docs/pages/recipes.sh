@@ -8,7 +8,6 @@
 #   all STATE                at the hub, succeeds if both sites have this state
 #   add N                    adds N to the shared number with a compare-and-swap
 #   sum                      runs the page's command for the sum
-#   save KIND NAME           runs the page's command that saves an object, for another object
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 
@@ -54,9 +53,5 @@ add)
 		kubectl replace -f -
 	;;
 sum) sed -n 's/^ *\$ //p' "$root/docs/how-to/count-across-sites.md" | bash ;;
-save)
-	sed -n "/kedge get configmap/,/ jq /{s/configmap prices/$2 $3/;p}" \
-		"$root/docs/how-to/recover-a-deleted-object.md" | bash -o pipefail
-	;;
 *) exit 2 ;;
 esac

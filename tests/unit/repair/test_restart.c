@@ -140,12 +140,18 @@ static enum err put_lease(struct site *site, const char *holder, int time)
 	return rig_do(&site->rig, &put);
 }
 
+static enum err check_put(void *context, struct apply *apply, struct bytes key, struct bytes value)
+{
+	(void)context;
+	return takeover_guard_check(apply, key, value);
+}
+
 static void test_a_lease_is_protected_after_a_repair_with_new_revisions(void **state)
 {
 	struct site *site = *state;
 
 	site->rig.config.light = heartbeat_judge;
-	site->rig.config.check_put = takeover_guard_check;
+	site->rig.config.check_put = check_put;
 	fill_file_and_wal(site);
 	assert_int_equal(put_lease(site, "one", 1), ERR_OK);
 	assert_int_equal(put_lease(site, "one", 2), ERR_OK);

@@ -36,11 +36,17 @@
 
 static struct rig rig;
 
+static enum err check_put(void *context, struct apply *apply, struct bytes key, struct bytes value)
+{
+	(void)context;
+	return claim_guard_check(apply, key, value);
+}
+
 static int start(void **state)
 {
 	(void)state;
 	rig_open(&rig);
-	rig.config.check_put = claim_guard_check;
+	rig.config.check_put = check_put;
 	rig_reopen(&rig);
 	return 0;
 }

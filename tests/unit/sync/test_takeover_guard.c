@@ -42,6 +42,12 @@ static enum err take_over(void)
 	return put(KEY, LEASE("two", "9"));
 }
 
+static enum err check_put(void *context, struct apply *apply, struct bytes key, struct bytes value)
+{
+	(void)context;
+	return takeover_guard_check(apply, key, value);
+}
+
 static int setup(void **state)
 {
 	(void)state;
@@ -50,7 +56,7 @@ static int setup(void **state)
 	rig_down(&rig);
 	rig.clock.wall_ms = wall_ms;
 	rig.config.light = heartbeat_judge;
-	rig.config.check_put = takeover_guard_check;
+	rig.config.check_put = check_put;
 	rig_reopen(&rig);
 	return put(KEY, LEASE("one", "1")) || put(KEY, LEASE("one", "2"));
 }

@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/undo/undelete.h"
+
+#include "sync/engine/review/review_deleted.h"
+#include "sync/object/object_display.h"
+#include "sync/undo/undelete_internal.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#define LIST_ADVICE "`kedge undelete` lists the objects that are kept"
+
+/* --- the answer ------------------------------------------------------------------------------- */
+
+static void put_object(struct undeletion *run, struct bytes value)
+{
+	json_t *json = stored_json(value);
+
+	if (json && (run->reply->question.full || object_display_hide_secrets(json)))
+		out_json(&run->reply->out, "object", json_incref(json));
+	json_decref(json);
+}
+
+static void put_plan(struct undeletion *run, const char *name, bool is_skipped)
+{
+	struct out *out = &run->reply->out;
+
+	out_begin_list(out, name);
+	for (const struct restoration *one = run->plan; one < run->plan + run->count; one++) {
+		const char *note = is_skipped ? one->obstacle : one->note;
+
+		if ((one->obstacle != NULL) != is_skipped)
+			continue;
+		out_begin(out, NULL);
+		out_bytes(out, "key", reply_key_text(run->reply, one->entry.key));
+		out_format(out, "note", "%s", note ? note : "");
+		out_end(out);
+	}
+	out_end(out);
+	if (run->reply->question.form == OUT_TEXT &&
+	    !json_array_size(json_object_get(out->open[0], name)))
+		json_object_del(out->open[0], name);
+}
+
+static void put_outcome(struct undeletion *run)
+{
+	struct reply *reply = run->reply;
+	size_t count = 0;
+
+	for (size_t i = 0; i < run->count; i++)
+		count += !run->plan[i].obstacle;
+	if (!reply->question.forgets) {
+		put_plan(run, "restored", false);
+		put_plan(run, "skipped", true);
+	}
+	if (reply->question.is_dry_run && !run->is_bulk && run->count == 1)
+		put_object(run, run->plan->value);
+	if (reply->question.is_dry_run && reply->question.form == OUT_JSON)
+		out_truth(&reply->out, "dry-run", true);
+	count = reply->question.forgets ? run->entry_count : count;
+	out_format(&reply->out, "text", "%s%zu %s %s%s.",
+		   reply->question.is_dry_run ? "Dry run: " : "", count,
+		   count == 1 ? "object" : "objects", reply->question.is_dry_run ? "would be " : "",
+		   reply->question.forgets ? "erased" : "restored");
+}
+
+static void end_one(struct undeletion *run)
+{
+	struct reply *reply = run->reply;
+
+	assert(run->pending);
+	if (--run->pending)
+		return;
+	if (run->is_changing)
+		put_outcome(run);
+	workspace_fini(&run->work);
+	free(run);
+	reply->waits = false;
+	if (!reply->is_asking)
+		reply_give(reply);
+}
+
+/* --- listing and erasing ---------------------------------------------------------------------- */
+
+static void keep_named(struct undeletion *run)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < run->entry_count; i++)
+		if (undelete_is_named(run, &run->entries[i]))
+			run->entries[count++] = run->entries[i];
+	run->entry_count = count;
+}
+
+static void list(struct undeletion *run)
+{
+	struct reply *reply = run->reply;
+	struct out *out = &reply->out;
+	size_t listed = 0;
+
+	keep_named(run);
+	out_begin_list(out, "deleted");
+	for (; listed < run->entry_count && listed < reply->question.limit; listed++) {
+		const struct deleted_entry *entry = &run->entries[run->entry_count - 1 - listed];
+
+		out_begin(out, NULL);
+		out_number(out, "id", entry->revision);
+		out_bytes(out, "key", reply_key_text(reply, entry->key));
+		out_time(out, "deleted-at", entry->at_ms);
+		out_end(out);
+	}
+	out_end(out);
+	if (listed < run->entry_count)
+		out_format(out, "more", "%zu older; use --namespace, --kind or --limit",
+			   run->entry_count - listed);
+	if (reply->question.form == OUT_TEXT && !listed)
+		json_object_set_new(out->open[0], "deleted", json_string("no objects"));
+}
+
+static void on_forgotten(void *context, enum err e)
+{
+	struct undeletion *run = context;
+
+	reply_error(run->reply, e);
+	end_one(run);
+}
+
+static void forget(struct undeletion *run)
+{
+	struct engine *engine = run->reply->inspect->config.engine;
+
+	keep_named(run);
+	if (run->key.size && !run->entry_count)
+		reply_fail(run->reply, LIST_ADVICE, "there is no such entry");
+	if (!run->entry_count || run->reply->question.is_dry_run)
+		return;
+	run->pending++;
+	if (reply_error(run->reply, engine_forget_deleted(engine, run->entries, run->entry_count,
+							  on_forgotten, run)))
+		run->pending--;
+}
+
+/* --- restoring -------------------------------------------------------------------------------- */
+
+/* A controller may be quicker, as with the default ServiceAccount of a restored namespace. */
+static void on_written(void *context, enum err e)
+{
+	struct restoration *one = context;
+	struct reply *reply = one->run->reply;
+
+	if (e == ERR_AGAIN && one->run->is_bulk)
+		one->obstacle = "an object with this name was created meanwhile";
+	else if (e && one->run->is_bulk)
+		reply_fail(reply, "Some objects may be restored. Repeat the command for the others",
+			   "%s", err_text(e));
+	else
+		reply_error(reply, e);
+	end_one(one->run);
+}
+
+static void write_one(struct restoration *one)
+{
+	const struct decision decision = {.key = one->entry.key,
+					  .seen = one->seen,
+					  .value = one->value,
+					  .is_automatic = true};
+	enum err e;
+
+	one->run->pending++;
+	e = engine_decide(one->run->reply->inspect->config.engine, &decision, on_written, one);
+	if (e)
+		on_written(one, e);
+}
+
+static void refuse_unknown(struct undeletion *run)
+{
+	bool is_namespace = slice_is(undelete_parts(run, run->key).resource, "namespaces");
+
+	reply_fail(run->reply,
+		   is_namespace ? LIST_ADVICE ". Restore those of an existing namespace with "
+					      "--namespace NAME --all"
+				: LIST_ADVICE ". Those that a controller creates are not kept, so "
+					      "restore their owner",
+		   "there is no such deleted object");
+}
+
+static void restore(struct undeletion *run)
+{
+	struct reply *reply = run->reply;
+	const struct restoration *named;
+
+	undelete_select(run);
+	if (run->key.size && !run->count)
+		refuse_unknown(run);
+	for (size_t i = 0; i < run->count && !reply_failed(reply); i++)
+		undelete_prepare(run, &run->plan[i]);
+	if (run->work.failed)
+		reply_fail(reply, "Restore fewer objects at once, with --namespace or --kind",
+			   "out of memory");
+	named = run->is_bulk ? NULL : undelete_planned(run, run->key);
+	if (named && named->obstacle && !reply->question.is_dry_run)
+		reply_fail(reply, "To see the deleted object, add --dry-run", "%s",
+			   named->obstacle);
+	for (size_t i = 0; i < run->count && !reply_failed(reply); i++)
+		if (!run->plan[i].obstacle && !reply->question.is_dry_run)
+			write_one(&run->plan[i]);
+}
+
+/* --- the command ------------------------------------------------------------------------------ */
+
+static int64_t read_id(struct reply *reply, const char *text)
+{
+	char *end = NULL;
+	long long id = text ? strtoll(text, &end, 10) : 0;
+
+	if (text && (*end || id <= 0))
+		reply_fail(reply, LIST_ADVICE ", with their IDs",
+			   "the ID is not a positive number");
+	return id;
+}
+
+static void answer(struct reply *reply)
+{
+	const struct question *question = &reply->question;
+	struct undeletion *run = calloc(1, sizeof(*run));
+
+	if (!run) {
+		reply_error(reply, fault(ERR_NOMEM, "an undeletion"));
+		return;
+	}
+	*run = (struct undeletion){
+		.reply = reply,
+		.key = question->subject ? reply_key(reply, question->subject) : bytes_of(NULL, 0),
+		.id = read_id(reply, question->id),
+		.from = read_id(reply, question->from),
+		.is_changing = question->subject || question->all,
+		.pending = 1,
+	};
+	workspace_init(&run->work);
+	reply->waits = true;
+	if (!run->is_changing && (question->forgets || question->id))
+		reply_fail(reply, "Name a key, or add --all", "no object is named");
+	if (!reply_failed(reply) && undelete_load(run)) {
+		if (run->work.failed)
+			reply_error(reply, fault(ERR_NOMEM, "the list of deleted objects"));
+		else if (!run->is_changing)
+			list(run);
+		else if (question->forgets)
+			forget(run);
+		else
+			restore(run);
+	}
+	end_one(run);
+}
+
+const struct inspect_action undelete_action = {"undelete", answer};
