@@ -5,7 +5,7 @@
 #include "sync/engine/peer/site_rules.h"
 #include "sync/engine/resync/readmit.h"
 #include "sync/ledger/held_record.h"
-#include "sync/ledger/journal.h"
+#include "sync/ledger/journal_trim.h"
 
 #include <stdio.h>
 
@@ -113,6 +113,10 @@ static void hold(struct engine *engine)
 
 /* --- the journal ------------------------------------------------------------------------------ */
 
+/* Bounds the time for which one job occupies the writer.  On etcd, these deletes take about 70
+ * transactions.  If the journal is still too large, the next tick adds another job. */
+#define PRUNE_ENTRIES_MAX 8192
+
 struct prune_job {
 	struct job job;
 	uint64_t counted; /* also what ops wrote that were taken back */
@@ -124,7 +128,7 @@ static enum err prepare_prune(struct job *base)
 	struct prune_job *job = container_of(base, struct prune_job, job);
 
 	job->counted = atomic_load(&base->engine->stamper->journal_bytes);
-	return journal_find_excess(&base->engine->reader, &job->excess);
+	return journal_find_excess(&base->engine->reader, PRUNE_ENTRIES_MAX, &job->excess);
 }
 
 static enum err run_prune(struct job *base, struct space_apply *apply)
@@ -146,10 +150,15 @@ static void prune_done(struct job *base, enum err e)
 		engine_notice(base->engine, NOTICE_JOURNAL_FULL, NULL, bytes_of(NULL, 0), text);
 }
 
+static void fini_prune(struct job *base)
+{
+	journal_excess_fini(&container_of(base, struct prune_job, job)->excess);
+}
+
 static void prune(struct engine *engine)
 {
 	static const struct job_steps steps = {
-		.prepare = prepare_prune, .run = run_prune, .done = prune_done};
+		.prepare = prepare_prune, .run = run_prune, .done = prune_done, .fini = fini_prune};
 	struct job *job;
 
 	if (atomic_load(&engine->stamper->journal_bytes) <= (uint64_t)JOURNAL_BYTES_MAX)

@@ -15,7 +15,7 @@ static struct {
 	_Atomic int64_t recent_until_ns;
 } events[JOURNAL_EVENTS] = {
 	[JOURNAL_OVERFLOW] = {.metric = "kedge_conflict_journal_overflows_total",
-			      .help = "Times a full conflict journal dropped its oldest values."},
+			      .help = "Times a full conflict journal dropped values."},
 	[JOURNAL_RESENT] = {.metric = "kedge_resent_reports_total",
 			    .help = "Reports of writes that were sent again after a rollback and "
 				    "may have undone a deletion."},

@@ -43,7 +43,8 @@ static const char *const texts[NOTICE_KINDS] = {
 	[NOTICE_OWNER_LOST] = "sync: keeping an object whose owner or claim is lost",
 	[NOTICE_OWNERS_BACK] = "sync: lost objects are back; kube-controller-manager must restart",
 	[NOTICE_RESENT] = "sync: a resent write may undo a deletion; see `kedge conflicts list`",
-	[NOTICE_JOURNAL_FULL] = "sync: the conflict journal is full; dropped its oldest values",
+	[NOTICE_JOURNAL_FULL] =
+		"sync: the conflict journal is full; dropped values of its largest keys",
 	[NOTICE_MISMATCH] = "sync: a key differs at the peer because a database is damaged",
 };
 

@@ -46,8 +46,8 @@ static bool find_entry(struct restoring *restoring)
 					  visit_first, restoring));
 	if (!restoring->found || journal_entry_is_resent(&restoring->closed))
 		reply_fail(reply,
-			   "`kedge conflicts list` shows the entries. The oldest are dropped when "
-			   "the journal is full",
+			   "`kedge conflicts list` shows the entries. A full journal drops some "
+			   "of them",
 			   "there is no such entry");
 	return !reply_failed(reply);
 }

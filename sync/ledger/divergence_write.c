@@ -2,6 +2,7 @@
 #include "sync/ledger/divergence_write.h"
 
 #include "sync/ledger/journal.h"
+#include "sync/ledger/journal_trim.h"
 #include "sync/ledger/key.h"
 #include "sync/ledger/space.h"
 #include "sync/ledger/stamper.h"
@@ -319,12 +320,13 @@ enum err divergence_write_trim(struct store_reader *reader, struct apply *apply,
 {
 	struct space_apply space = {&all, apply};
 	struct space_reader records = {.space = &all, .store = reader};
-	struct journal_excess excess;
-	enum err e = journal_find_excess(&records, &excess);
+	struct journal_excess excess = {0};
+	enum err e = journal_find_excess(&records, SIZE_MAX, &excess);
 
 	if (!e)
 		e = journal_trim(&space, &excess);
 	if (!e)
 		*ret_dropped = excess.count;
+	journal_excess_fini(&excess);
 	return e;
 }

@@ -52,8 +52,8 @@ enum err divergence_write_merge(struct divergence_write *merger, struct apply *a
 enum err divergence_write_decide(struct divergence_write *merger, struct apply *apply,
 				 struct bytes key, int64_t seen, struct bytes value);
 
-/* Deletes the oldest entries that the reader finds until the journal fits JOURNAL_BYTES_MAX.  It
- * reads the whole journal. */
+/* Reads the whole journal, and drops entries until it fits JOURNAL_BYTES_MAX (journal_trim.h).  No
+ * later job continues the work, so the number of entries is not limited. */
 enum err divergence_write_trim(struct store_reader *reader, struct apply *apply,
 			       size_t *ret_dropped);
 

@@ -5,8 +5,7 @@
  * A write must supersede what it cannot see, or an acknowledged put could not be read; so nothing
  * is lost silently only because what it closed is kept here.  `kedge conflicts` lists and restores.
  *
- * Threads: writing runs on the writer.  Limits: JOURNAL_BYTES_MAX, the oldest go
- * first (upkeep.c). */
+ * Threads: writing runs on the writer.  Limits: JOURNAL_BYTES_MAX (journal_trim.h). */
 #ifndef SYNC_LEDGER_JOURNAL_H
 #define SYNC_LEDGER_JOURNAL_H
 
@@ -77,16 +76,5 @@ bool journal_entry_is_void(const struct journal_entry *closed);
 /* Notes one entry of a revision under a number that nobody has there. */
 enum err journal_add(struct space_apply *apply, int64_t revision,
 		     const struct journal_entry *closed);
-
-/* The oldest entries, where there are more than JOURNAL_BYTES_MAX: some room is made with them. */
-struct journal_excess {
-	struct record_name end; /* the first entry that stays */
-	size_t count;		/* of the entries before it */
-	size_t left;		/* bytes of those that stay */
-};
-
-/* Of what the reader finds.  It reads all. */
-enum err journal_find_excess(struct space_reader *reader, struct journal_excess *ret_excess);
-enum err journal_trim(struct space_apply *apply, const struct journal_excess *excess);
 
 #endif

@@ -284,7 +284,7 @@ static enum err trim_journal(struct divergence_merge *merge, struct apply *apply
 	if (e || !dropped)
 		return e;
 	journal_events_count(JOURNAL_OVERFLOW);
-	log_warn("pair: the conflict journal is full; dropped its oldest values",
+	log_warn("pair: the conflict journal is full; dropped values of its largest keys",
 		 LOG_INT("values", (int64_t)dropped));
 	return ERR_OK;
 }

@@ -136,6 +136,35 @@ static void test_of_a_full_journal_the_oldest_entries_go(void **state)
 	free(value);
 }
 
+static enum err add_quiet_entry(struct apply *apply, void *context)
+{
+	static const struct space all;
+	const struct journal_entry entry = {.key = BYTES_LITERAL(KEY "-quiet"),
+					    .id.part = PART_ENTRY,
+					    .sibling.value = BYTES_LITERAL("quiet")};
+
+	(void)context;
+	return journal_add(&(struct space_apply){&all, apply}, 1, &entry);
+}
+
+static void test_a_busy_key_does_not_displace_another_key(void **state)
+{
+	static const uint8_t value[MIB];
+	struct rig *rig = *state;
+	struct journal journal = {0};
+	struct bytes there = bytes_of(value, sizeof(value));
+
+	assert_int_equal(apply(rig, add_quiet_entry, NULL), ERR_OK);
+	rig_put(rig, KEY, "here");
+	for (int i = 0; i < 17; i++)
+		assert_int_equal(apply(rig, take, &there), ERR_OK);
+	assert_int_equal(apply(rig, trim, rig), ERR_OK);
+	read_journal(rig, &journal);
+	assert_int_equal(journal.count, 14);
+	assert_int_equal(journal.first, 'q');
+	arena_fini(&journal.arena);
+}
+
 static enum err decide(struct apply *apply, void *context)
 {
 	const int64_t *seen = context;
@@ -178,6 +207,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_of_a_full_journal_the_oldest_entries_go, setup,
 						teardown),
+		cmocka_unit_test_setup_teardown(test_a_busy_key_does_not_displace_another_key,
+						setup, teardown),
 		cmocka_unit_test_setup_teardown(test_what_a_decision_replaces_is_in_the_journal,
 						setup, teardown),
 		cmocka_unit_test_setup_teardown(test_a_value_that_is_no_object_is_one_entry, setup,
