@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* conflicts_list.c - which keys have siblings, which are held, which siblings were closed: from the
- * records, so that it costs what it shows. */
+ * records, so that it costs what it shows.  A later page also reads the earlier journal entries. */
 #include "sync/engine/gate/ignore.h"
 #include "sync/inspect/internal.h"
 
+#include "sync/inspect/journal_repeats.h"
 #include "sync/inspect/pending_at_site.h"
 #include "sync/ledger/mismatch_record.h"
 #include "sync/ledger/siblings.h"
@@ -22,6 +23,8 @@ struct listing {
 	size_t looked_at;
 	struct bytes ended; /* the key of the object whose end was told last, in the arena */
 	uint8_t ended_at[REVISION_BYTES];
+	struct journal_repeats repeats;
+	struct bytes first_name; /* of the journal entry with which the page begins */
 };
 
 /* --- what is wanted --------------------------------------------------------------------------- */
@@ -245,6 +248,26 @@ static void tell_closed(struct listing *listing, struct bytes name, const char *
 	out_end(out);
 }
 
+static bool is_repeat(struct listing *listing, struct bytes name,
+		      const struct journal_entry *closed)
+{
+	return reply_wants(listing->reply, closed->key) &&
+	       journal_repeats_add(&listing->repeats, listing->reply, name, closed);
+}
+
+/* Collects the values of earlier pages.  Those pages report their damaged entries. */
+static bool visit_earlier(void *context, struct bytes name, struct bytes value)
+{
+	struct listing *listing = context;
+	struct journal_entry closed;
+
+	if (bytes_compare(name, listing->first_name) >= 0)
+		return false;
+	if (name.size == listing->first_name.size && journal_decode(value, &closed))
+		(void)is_repeat(listing, name, &closed);
+	return !reply_failed(listing->reply);
+}
+
 static bool visit_closed(void *context, struct bytes name, struct bytes value)
 {
 	struct listing *listing = context;
@@ -254,8 +277,9 @@ static bool visit_closed(void *context, struct bytes name, struct bytes value)
 
 	if (!journal_entry_read(reply, name, value, id, &closed))
 		return false;
-	if (is_told(listing, name, &closed) || journal_entry_is_void(&closed))
-		return true;
+	if (is_repeat(listing, name, &closed) || is_told(listing, name, &closed) ||
+	    journal_entry_is_void(&closed))
+		return !reply_failed(reply);
 	if (!has_room(listing, bytes_of_string(id)))
 		return false;
 	if (reply_wants(reply, closed.key) &&
@@ -311,8 +335,15 @@ static void list_closed(struct listing *listing)
 			   "\"%.64s\" is not the ID of a journal entry", from);
 		return;
 	}
-	reply_error(reply, engine_records(&reply->inspect->reader, RECORD_JOURNAL, name,
-					  visit_closed, listing));
+	listing->first_name = name;
+	listing->repeats.wants_only_edits = !reply->question.all;
+	if (name.size)
+		reply_error(reply, engine_records(&reply->inspect->reader, RECORD_JOURNAL,
+						  bytes_of(NULL, 0), visit_earlier, listing));
+	if (!reply_failed(reply))
+		reply_error(reply, engine_records(&reply->inspect->reader, RECORD_JOURNAL, name,
+						  visit_closed, listing));
+	journal_repeats_fini(&listing->repeats);
 }
 
 static void list(struct reply *reply, const char *name, bool held_only)

@@ -2,6 +2,8 @@
 /* journal.c - entries of the journal: their names, and those of one key. */
 #include "sync/inspect/internal.h"
 
+#include "sync/inspect/journal_repeats.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,6 +58,7 @@ struct listing {
 	struct reply *reply;
 	struct bytes key;
 	const struct state *state;
+	struct journal_repeats repeats;
 	size_t told;
 	bool is_full;
 	bool is_resent;
@@ -96,6 +99,8 @@ static bool visit(void *context, struct bytes name, struct bytes value)
 	if (!bytes_equal(closed.key, listing->key) || journal_entry_is_void(&closed) ||
 	    (column_is_account(&closed.id) && !listing->reply->question.full))
 		return true;
+	if (journal_repeats_add(&listing->repeats, listing->reply, name, &closed))
+		return !reply_failed(listing->reply);
 	if (journal_entry_is_resent(&closed)) {
 		listing->is_resent = true;
 		return true;
@@ -118,6 +123,7 @@ size_t journal_entry_list(struct reply *reply, struct bytes key, const struct st
 	enum err e = engine_records(&reply->inspect->reader, RECORD_JOURNAL, bytes_of(NULL, 0),
 				    visit, &listing);
 
+	journal_repeats_fini(&listing.repeats);
 	if (listing.told && !listing.is_full)
 		out_end(&reply->out);
 	if (listing.is_resent)

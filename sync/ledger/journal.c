@@ -81,7 +81,7 @@ bool journal_entry_is_resent(const struct journal_entry *entry)
 }
 
 static enum err note(struct stamper *stamper, struct space_apply *apply, int64_t revision,
-		     const struct journal_entry *closed)
+		     const struct journal_entry *closed, bool is_counted)
 {
 	struct buffer buffer = BUFFER_INIT(META_BYTES_MAX);
 	bool fits;
@@ -90,7 +90,7 @@ static enum err note(struct stamper *stamper, struct space_apply *apply, int64_t
 		return ERR_OK;
 	fits = put_closed(&buffer, closed);
 	atomic_fetch_add(&stamper->journal_bytes, buffer.size);
-	atomic_fetch_add(&stamper->closed_siblings, !journal_entry_is_resent(closed));
+	atomic_fetch_add(&stamper->closed_siblings, is_counted);
 	return record_put(apply, record_journal(revision, stamper->journal_number++), &buffer,
 			  fits);
 }
@@ -141,7 +141,8 @@ static enum err close_cell(struct closing *closing, const struct birth *birth,
 					 .uid = birth->uid,
 					 .id = cell->id,
 					 .sibling = *sibling,
-				 });
+				 },
+				 true);
 	}
 	return e;
 }
@@ -184,7 +185,8 @@ static enum err note_sibling(const struct ending *ending, const struct birth *bi
 		.sibling = *sibling,
 	};
 
-	return note(ending->stamper, ending->apply, space_revision(ending->apply), &closed);
+	return note(ending->stamper, ending->apply, space_revision(ending->apply), &closed,
+		    !ending->is_uncounted);
 }
 
 enum err journal_resent(const struct ending *ending, struct bytes uid, const struct column_id *id,
@@ -193,6 +195,7 @@ enum err journal_resent(const struct ending *ending, struct bytes uid, const str
 	struct ending marked = *ending;
 
 	marked.by = (struct dot){sibling->dot.actor, RESENT_REVISION};
+	marked.is_uncounted = true;
 	return note_sibling(&marked, &(struct birth){.uid = uid}, &(struct cell){.id = *id},
 			    sibling);
 }
@@ -220,32 +223,37 @@ enum err journal_ended(const struct ending *ending, const struct state *old,
 	return e;
 }
 
-static bool is_column(const struct cell *cell, const char *field, const char *sub)
+static bool is_column(const struct column_id *id, const char *field, const char *sub)
 {
-	return bytes_equal(cell->id.field, bytes_of_string(field)) &&
-	       (!sub || bytes_equal(cell->id.sub, bytes_of_string(sub)));
+	return bytes_equal(id->field, bytes_of_string(field)) &&
+	       (!sub || bytes_equal(id->sub, bytes_of_string(sub)));
 }
 
 static bool is_terminating(const struct state *state, struct bytes uid)
 {
 	for (size_t i = 0; i < state->count; i++)
 		for (size_t j = 0; j < state->births[i].count; j++)
-			if (is_column(&state->births[i].cells[j], "metadata",
+			if (is_column(&state->births[i].cells[j].id, "metadata",
 				      "deletionTimestamp") &&
 			    bytes_equal(state->births[i].uid, uid))
 				return true;
 	return false;
 }
 
-/* Controllers change the status and most of the metadata all the time, and nobody misses that. */
+bool journal_is_edit(const struct column_id *id)
+{
+	if (is_column(id, "metadata", NULL))
+		return is_column(id, "metadata", "labels") ||
+		       is_column(id, "metadata", "annotations");
+	return !is_column(id, "status", NULL);
+}
+
 static bool has_unseen_edit(const struct birth *birth, const struct context *context)
 {
 	for (size_t i = 0; i < birth->count; i++) {
 		const struct cell *cell = &birth->cells[i];
 
-		if (is_column(cell, "status", NULL) ||
-		    (is_column(cell, "metadata", NULL) && !is_column(cell, "metadata", "labels") &&
-		     !is_column(cell, "metadata", "annotations")))
+		if (!journal_is_edit(&cell->id))
 			continue;
 		for (size_t j = 0; j < cell->count; j++)
 			if (!context_has(context, &cell->siblings[j].dot))
@@ -317,6 +325,7 @@ struct superseding {
 	const struct ending *ending;
 	const struct site *sender;
 	struct bytes unseen;
+	const struct state *old;
 	const struct state *merged;
 };
 
@@ -329,48 +338,65 @@ static bool is_own_site(const struct identity *identity, const struct site *site
 	return false;
 }
 
-static bool is_to_keep(const struct superseding *superseding, const struct cell *cell,
-		       const struct sibling *sibling)
+/* Whether this server answers for the value: a site for its own, and a hub for those that the
+ * sender did not write. */
+static bool is_responsible(const struct superseding *superseding, const struct sibling *sibling)
 {
 	const struct stamper *stamper = superseding->ending->stamper;
 	const struct site *writer = &sibling->dot.actor.site;
-	bool is_kept_here = stamper->config.is_hub
-				    ? memcmp(writer, superseding->sender, SITE_BYTES) != 0
-				    : is_own_site(stamper->identity, writer);
 
-	return is_kept_here && unseen_has(superseding->unseen, &cell->id, sibling);
+	return stamper->config.is_hub ? memcmp(writer, superseding->sender, SITE_BYTES) != 0
+				      : is_own_site(stamper->identity, writer);
+}
+
+/* A list that matches every value also matches the sender's ordinary overwrites.  With such a list,
+ * a site copies the values of other writers only if they were in a conflict. */
+static bool is_to_keep(const struct superseding *superseding, const struct birth *after,
+		       const struct cell *cell, const struct sibling *sibling)
+{
+	bool was_in_conflict = cell->count > 1 || (!after && superseding->old->count > 1);
+
+	if (cell_has(birth_cell(after, &cell->id), &sibling->dot) ||
+	    !unseen_has(superseding->unseen, &cell->id, sibling))
+		return false;
+	if (is_responsible(superseding, sibling))
+		return true;
+	return !superseding->ending->stamper->config.is_hub &&
+	       (was_in_conflict || !unseen_has_every_value(superseding->unseen));
 }
 
 static enum err note_superseded(const struct superseding *superseding, const struct birth *birth)
 {
 	const struct birth *after = state_birth(superseding->merged, &birth->dot);
-	bool is_gone = !state_has_uid(superseding->merged, birth->uid);
+	bool is_gone = !state_has_uid(superseding->merged, birth->uid), has_any = false;
+	struct ending ending = *superseding->ending;
 	enum err e = ERR_OK;
 
-	if (!after && has_unseen(birth, superseding->ending->seen))
+	if (!after && has_unseen(birth, ending.seen))
 		return ERR_OK; /* journal_ended() keeps it */
 	for (size_t i = 0; i < birth->count; i++) {
-		const struct cell *cell = &birth->cells[i], *kept = birth_cell(after, &cell->id);
+		const struct cell *cell = &birth->cells[i];
 
 		for (size_t j = 0; !e && j < cell->count; j++) {
 			const struct sibling *sibling = &cell->siblings[j];
 
-			if (cell_has(kept, &sibling->dot) ||
-			    !is_to_keep(superseding, cell, sibling))
+			if (!is_to_keep(superseding, after, cell, sibling))
 				continue;
-			if (is_gone)
-				return note_birth(superseding->ending, birth);
-			e = note_sibling(superseding->ending, birth, cell, sibling);
+			has_any = true;
+			ending.is_uncounted = !is_responsible(superseding, sibling);
+			if (is_gone && !ending.is_uncounted)
+				return note_birth(&ending, birth);
+			e = is_gone ? ERR_OK : note_sibling(&ending, birth, cell, sibling);
 		}
 	}
-	return e;
+	return is_gone && has_any ? note_birth(&ending, birth) : e;
 }
 
 enum err journal_superseded(const struct ending *ending, const struct site *sender,
 			    struct bytes unseen, const struct state *old,
 			    const struct state *merged)
 {
-	const struct superseding superseding = {ending, sender, unseen, merged};
+	const struct superseding superseding = {ending, sender, unseen, old, merged};
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; !e && unseen.size && i < old->count; i++)

@@ -27,11 +27,16 @@ struct ending {
 	struct bytes key;
 	struct dot by;		    /* revision 0: which write it was is not known */
 	const struct context *seen; /* by who ended them */
+	bool is_uncounted; /* The entries report no new conflict, so no metric or log shows them. */
 };
 
 /* Notes births of the old state that are no more, whole, where some of them had not been seen. */
 enum err journal_ended(const struct ending *ending, const struct state *old,
 		       const struct state *merged);
+
+/* Whether users edit the column.  Controllers change the status and most of the metadata all the
+ * time, and nobody misses those values. */
+bool journal_is_edit(const struct column_id *id);
 
 /* Saves each object that the merge gives a deletionTimestamp, if it has an edit that the deleter
  * had not seen.  The final delete follows the merge, so journal_ended() takes the edit as seen. */
@@ -46,9 +51,10 @@ enum err journal_removed(const struct ending *ending, const struct state *old,
 enum err journal_unseen_fields(const struct ending *ending, const struct state *old,
 			       const struct state *merged);
 
-/* Notes the values that a merge removes and that its sender lists as superseded unseen (unseen.h).
- * A site keeps those that it wrote.  A hub also keeps those of third sites, so that the list
- * reaches them.  An object that is gone is kept whole, so that it can be restored. */
+/* Saves the values that a merge removes and that its sender lists as superseded unseen (unseen.h).
+ * A site saves all of them, so that they survive a restore of the hub, but counts only its own.  A
+ * hub saves those that the sender did not write, so that the list reaches their writers.  An object
+ * that is gone is saved whole, so that it can be restored. */
 enum err journal_superseded(const struct ending *ending, const struct site *sender,
 			    struct bytes unseen, const struct state *old,
 			    const struct state *merged);

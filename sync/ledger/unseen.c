@@ -164,6 +164,14 @@ enum err unseen_index_fill(const struct unseen_index *index, struct entry *entri
 
 /* --- the receiver ----------------------------------------------------------------------------- */
 
+bool unseen_has_every_value(struct bytes list)
+{
+	size_t count = list.size / UNSEEN_DIGEST_BYTES;
+
+	return count > UNSEEN_DIGESTS_MAX ||
+	       (count && !memcmp(list.data, every_value, sizeof(every_value)));
+}
+
 bool unseen_has(struct bytes list, const struct column_id *id, const struct sibling *sibling)
 {
 	size_t count = list.size / UNSEEN_DIGEST_BYTES;
@@ -171,7 +179,7 @@ bool unseen_has(struct bytes list, const struct column_id *id, const struct sibl
 
 	if (!count)
 		return false;
-	if (count > UNSEEN_DIGESTS_MAX || !memcmp(list.data, every_value, sizeof(every_value)))
+	if (unseen_has_every_value(list))
 		return true;
 	digest_value(id, sibling, digest);
 	for (size_t i = 0; i < count; i++)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* unseen.h - tells the writer of a value that the value was superseded without being seen.
+/* unseen.h - reports to a peer which values were superseded without being seen.
  *
  * A state does not say whether the client that replaced a value had seen it.  Only the journal of
  * the site where that happened knows, and a restore of that site loses its journal.  So each entry
@@ -55,5 +55,6 @@ enum err unseen_index_fill(const struct unseen_index *index, struct entry *entri
 
 /* Whether the list of an entry has the value. */
 bool unseen_has(struct bytes list, const struct column_id *id, const struct sibling *sibling);
+bool unseen_has_every_value(struct bytes list);
 
 #endif

@@ -29,10 +29,26 @@ void kept_note_write(const struct sim_site *site, unsigned key, const struct log
 	facts_fini(&written);
 }
 
+void kept_note_merge(const struct sim_site *site, unsigned key, const struct fact_set *merged)
+{
+	if (site->is_hub || !topology_has_twins(site->world->plan->topology) ||
+	    topology_has_clone(site->world, site->circle))
+		return;
+	for (size_t i = 0; i < merged->count; i++)
+		if (!has_value(&site->world->keys[key].delivered, &merged->list[i]))
+			facts_put(&site->world->keys[key].delivered, &merged->list[i]);
+}
+
 void kept_note_set_back(const struct sim_site *site)
 {
 	struct world *world = site->world;
 
+	for (unsigned key = 0; key < world->key_count; key++)
+		if (world->keys[key].circle == site->circle &&
+		    (!site->is_hub || topology_has_clone(world, site->circle))) {
+			facts_fini(&world->keys[key].delivered);
+			world->keys[key].delivered = (struct fact_set){0};
+		}
 	for (unsigned i = 0; i < world->oracle.count; i++)
 		if (world->oracle.writes[i].site == site->number ||
 		    !topology_has_twins(world->plan->topology) ||
@@ -78,7 +94,7 @@ void kept_check_return(const struct sim_site *site, unsigned key, const struct f
 }
 
 static void check_write_is_kept(struct world *world, const struct sim_write *write,
-				const struct fact_set *journals)
+				bool is_set_back, const struct fact_set *journals)
 {
 	const struct sim_site *site = world->sites[write->site];
 	const struct sim_key *key = &world->keys[write->key];
@@ -86,6 +102,8 @@ static void check_write_is_kept(struct world *world, const struct sim_write *wri
 	for (size_t i = 0; i < write->made.count; i++) {
 		const struct fact *fact = &write->made.list[i];
 
+		if (is_set_back && !(site->is_hub && has_value(&key->delivered, fact)))
+			continue;
 		if (has_value(&site->now.held[write->key].facts, fact) ||
 		    has_value(&key->overwritten, fact) || is_void_type(fact))
 			continue;
@@ -108,9 +126,9 @@ void kept_check(struct world *world)
 		for (unsigned i = 0; i < world->oracle.count; i++) {
 			const struct sim_write *write = &world->oracle.writes[i];
 
-			if (write->key == key && !write->is_retold && !world->keys[key].is_undone &&
-			    !known_has(&world->set_back, i))
-				check_write_is_kept(world, write, &journals);
+			if (write->key == key && !write->is_retold && !world->keys[key].is_undone)
+				check_write_is_kept(world, write, known_has(&world->set_back, i),
+						    &journals);
 		}
 		facts_fini(&journals);
 	}

@@ -303,6 +303,7 @@ static void observe_core(struct observing *observing, unsigned key, const struct
 	removal_note_row(site, key, row, &reading);
 	if (row->merged) {
 		kept_check_return(site, key, &reading.facts);
+		kept_note_merge(site, key, &reading.facts);
 		oracle_adopt(&site->world->oracle, &held->facts, &reading.facts);
 	}
 	if (!row->merged)

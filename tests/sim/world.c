@@ -231,8 +231,10 @@ static void world_free(struct world *world)
 	net_fini(world);
 	forget_events(world);
 	oracle_fini(&world->oracle);
-	for (unsigned i = 0; i < world->key_count; i++)
+	for (unsigned i = 0; i < world->key_count; i++) {
 		facts_fini(&world->keys[i].overwritten);
+		facts_fini(&world->keys[i].delivered);
+	}
 	for (unsigned i = 0; i < RULE_SETS; i++)
 		rules_free(world->rules[i]);
 	rules_free(world->gates);

@@ -200,6 +200,7 @@ struct sim_key {
 	bool is_event; /* they travel in a group of their own */
 	bool mark;
 	struct fact_set overwritten; /* by clients that saw these values: kept.h */
+	struct fact_set delivered;   /* the values that the site of a twin has had: kept.h */
 	bool is_undone;		     /* by a restore with the rollback policy */
 	bool must_stay;		     /* at its site: removal.h */
 };

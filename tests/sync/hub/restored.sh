@@ -14,8 +14,11 @@ etcdutl=$("$here/../../kube/build-etcdutl.sh" | tail -n 1)
 . "$here/one_etcd.sh"
 
 prices=/registry/configmaps/shop/prices
+stock=/registry/configmaps/shop/stock
 listed() { ask hub "any(.. | objects; .name? == \"$1\" and $2)" site list; } # NAME CONDITION
-keeps_value() { ask oslo 'any(.closed[]?; tostring | contains("of-the-site"))' conflicts show "${prices#/registry/}" --full; }
+keeps_value() { # KEY VALUE
+	ask oslo "[.closed[]? | select(tostring | contains(\"$2\"))] | length == 1" conflicts show "${1#/registry/}" --full
+}
 
 etcd_start etcd "$etcd_bin"
 hub_on_etcd
@@ -42,6 +45,19 @@ check "there is a conflict" ask hub 'any(.conflicts[]; .state == "open")' confli
 put etcd /sites/oslo$prices third
 check "the site gets the last value" shows oslo $prices third
 
+# The cloud's value loses a conflict, and the cloud overwrites the winner.
+put oslo $stock first
+check "the hub gets the site's key" shows etcd /sites/oslo$stock first
+at oslo pause >/dev/null
+check "the site is paused again" ask oslo '.peers[0].state == "not linked"' status
+put etcd /sites/oslo$stock of-the-cloud
+put oslo $stock second
+at oslo resume >/dev/null
+check "the site has both values" ask oslo 'any(.conflicts[]; .state == "open")' conflicts list
+check "the site's value wins" shows etcd /sites/oslo$stock second
+put etcd /sites/oslo$stock third
+check "the site gets the cloud's last value" shows oslo $stock third
+
 stop hub rome oslo etcd
 rm -rf "$work/hub"
 restore_etcd "$etcdutl" 1000000000
@@ -62,7 +78,8 @@ if [ $took -lt 14 ]; then
 else
 	say "the removal took $took s, so the quarantine of 15 s may have ended; the Secret is not checked"
 fi
-once "the overruled value is in its writer's journal" keeps_value
+once "the overruled value is in its writer's journal" keeps_value $prices of-the-site
+once "the cloud's overruled value is in the site's journal" keeps_value $stock of-the-cloud
 once "the operator confirms the restore" at hub site confirm-restore
 check "that ends the alert" metric_is hub kedge_hub_etcd_restored 0
 finish
