@@ -309,6 +309,16 @@ outputs:
           The [outcome](../how-to/resolve-conflicts.md#decide-from-the-hub), and the number of changes to which the site
           applied the decision
 
+  kedge undelete:
+    sources: [sync/undo/undelete.c]
+    tables:
+      undelete:
+        deleted: Without a key or `--all`, one object for each deleted object, the newest first
+        id, key, deleted-at: The ID of the deletion, the object, and the time
+        more: Present if the list was cut off
+        restored, skipped: The objects that were restored or left out, each with its `key` and a `note`
+        object: In a dry run for one key, the object as it would be written
+
   kedge diff:
     sources: [sync/inspect/diff.c]
     tables:

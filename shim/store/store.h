@@ -63,11 +63,11 @@ struct store_config {
 	struct store_consent consent;
 	deferred_judge_fn *light; /* NULL: every write is durable first */
 	bool defers_grants;	  /* with `light`: the grants of short leases are deferred too */
-	/* Called on the writer before each put of a client, unless it is NULL.  It may read rows and
-	 * write state records through `apply`.  Its error fails the whole op. */
+	/* Called on the writer before each put of a client, unless it is NULL.  It may read rows
+	 * and write state records through `apply`.  Its error fails the whole op. */
 	enum err (*check_put)(void *context, struct apply *apply, struct bytes key,
 			      struct bytes value);
-	/* The same for each existing key that a client's request deletes, before any is deleted. */
+	/* The same for each existing key that a client deletes, before any is deleted. */
 	enum err (*check_delete)(void *context, struct apply *apply, struct bytes key,
 				 bool is_of_range);
 	void *check_context;
@@ -96,9 +96,7 @@ void store_close(struct store *store);
 enum err store_submit(struct store *store, struct op *op);
 /* A chain of ops, by their nodes, with one wake-up; all or none, as above. */
 enum err store_submit_chain(struct store *store, struct inbox_chain *ops);
-
-/* Submits the op, waits for it, and returns its result.  It sets op->on_done and op->owner.  Not on
- * the writer's thread, nor on a loop. */
+/* Submits the op and waits for its result.  Not on the writer's thread, nor on a loop. */
 enum err store_run(struct store *store, struct op *op);
 
 /* Who may write what.  One state record says it (sync.h), and somebody above the store understands

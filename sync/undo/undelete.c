@@ -2,6 +2,7 @@
 #include "sync/undo/undelete.h"
 
 #include "sync/engine/review/review_deleted.h"
+#include "sync/fleet/edit/address_pool.h"
 #include "sync/object/object_display.h"
 #include "sync/undo/undelete_internal.h"
 
@@ -114,7 +115,9 @@ static void list(struct undeletion *run)
 		out_format(out, "more", "%zu older; use --namespace, --kind or --limit",
 			   run->entry_count - listed);
 	if (reply->question.form == OUT_TEXT && !listed)
-		json_object_set_new(out->open[0], "deleted", json_string("no objects"));
+		json_object_del(out->open[0], "deleted");
+	if (!listed)
+		out_format(out, "text", "No such deleted objects are kept.");
 }
 
 static void on_forgotten(void *context, enum err e)
@@ -142,7 +145,6 @@ static void forget(struct undeletion *run)
 
 /* --- restoring -------------------------------------------------------------------------------- */
 
-/* A controller may be quicker, as with the default ServiceAccount of a restored namespace. */
 static void on_written(void *context, enum err e)
 {
 	struct restoration *one = context;
@@ -170,6 +172,48 @@ static void write_one(struct restoration *one)
 	e = engine_decide(one->run->reply->inspect->config.engine, &decision, on_written, one);
 	if (e)
 		on_written(one, e);
+}
+
+static void on_ports_marked(void *run, enum err e)
+{
+	(void)e;
+	end_one(run);
+}
+
+/* The API server would give the ports to other Services until its next repair of the bitmap, which
+ * also makes up for a failure of this write. */
+static void mark_node_ports(struct undeletion *run)
+{
+	struct decision decision = {
+		.key = undelete_key(run, "ranges", BYTES_LITERAL("servicenodeports")),
+		.is_automatic = true};
+	struct key_report report;
+
+	undelete_present(run, decision.key, &report);
+	decision.seen = report.newest_revision;
+	decision.value = report.value;
+	for (size_t i = 0; report.live && i < run->count; i++) {
+		struct service_addresses addresses = {0};
+
+		if (!run->plan[i].obstacle &&
+		    slice_is(undelete_parts(run, run->plan[i].entry.key).resource,
+			     "services/specs"))
+			addresses = service_addresses_of(&run->work, run->plan[i].value);
+		for (size_t j = 0; j < addresses.count; j++) {
+			const char *port = addresses.list[j].text;
+			const struct address_pool pool = address_pool_of_bitmap(
+				&run->work, &(struct kv){.value = decision.value});
+
+			if (address_pool_has(&pool, port))
+				decision.value = address_pool_move(
+					&run->work, &pool, &(struct address_move){port, port});
+		}
+	}
+	if (run->work.failed || bytes_equal(decision.value, report.value))
+		return;
+	run->pending++;
+	if (engine_decide(run->reply->inspect->config.engine, &decision, on_ports_marked, run))
+		run->pending--;
 }
 
 static void refuse_unknown(struct undeletion *run)
@@ -201,8 +245,11 @@ static void restore(struct undeletion *run)
 	if (named && named->obstacle && !reply->question.is_dry_run)
 		reply_fail(reply, "To see the deleted object, add --dry-run", "%s",
 			   named->obstacle);
+	if (reply->question.is_dry_run || reply_failed(reply))
+		return;
+	mark_node_ports(run);
 	for (size_t i = 0; i < run->count && !reply_failed(reply); i++)
-		if (!run->plan[i].obstacle && !reply->question.is_dry_run)
+		if (!run->plan[i].obstacle)
 			write_one(&run->plan[i]);
 }
 

@@ -16,7 +16,7 @@
 
 #include <inttypes.h>
 
-enum { CLAIM_VOLUME_NAME = 3, NAMESPACE_FINALIZERS = 1, FIELD_SPEC = 2 };
+enum { CLAIM_VOLUME_NAME = 3, NAMESPACE_FINALIZERS = 1, FIELD_SPEC = 2, POD_QOS_CLASS = 9 };
 
 struct object_search {
 	struct undeletion *run;
@@ -112,16 +112,12 @@ static bool find_clash(void *context, const struct keys_row *row)
 	return !search->found;
 }
 
-/* The plan has namespaces and definitions first, so they are prepared already. */
 static const char *require(struct undeletion *run, struct bytes key)
 {
 	struct key_report report;
-	const struct restoration *planned;
+	bool is_terminating = undelete_present(run, key, &report).is_terminating;
 
-	if (!undelete_present(run, key, &report).is_terminating && report.live)
-		return NULL;
-	planned = undelete_planned(run, key);
-	if (planned && !planned->obstacle)
+	if (report.live ? !is_terminating : undelete_planned(run, key) != NULL)
 		return NULL;
 	return (const char *)workspace_format(&run->work, "%s must be restored first",
 					      key_text(run, key))
@@ -209,6 +205,11 @@ static bool has_owner(struct undeletion *run, const struct lifecycle *object, st
 	return false;
 }
 
+static bool is_core(const json_t *json, const char *kind)
+{
+	return object_json_is(json, "kind", kind) && object_json_is(json, "apiVersion", "v1");
+}
+
 /* The API server adds these finalizers when the deletion begins. */
 static bool is_of_deletion(const struct column_id *id)
 {
@@ -219,18 +220,24 @@ static bool is_of_deletion(const struct column_id *id)
 		 slice_is(id->entry, "customresourcecleanup.apiextensions.k8s.io")));
 }
 
-/* A finished Job keeps its status, so that it does not run again, and so does a volume. */
+static bool is_finished_job(const json_t *json)
+{
+	return object_json_is(json, "kind", "Job") &&
+	       (object_json_is(object_json_condition(json, "Complete"), "status", "True") ||
+		object_json_is(object_json_condition(json, "Failed"), "status", "True"));
+}
+
+/* The object gets the status that the API server gives a new one, so that its controller starts
+ * from the beginning.  A finished Job must not, and a volume's phase protects its data. */
 static bool is_outdated_status(const struct column_id *id, const json_t *json, bool is_withdrawn)
 {
-	if (!stored_column_in(id, "status", NULL) ||
-	    object_json_is(json, "kind", "PersistentVolume"))
+	if (!stored_column_in(id, "status", NULL))
 		return false;
 	if (object_json_is(json, "kind", "CustomResourceDefinition"))
-		return slice_is(id->sub, "conditions");
-	return !is_withdrawn &&
-	       !(object_json_is(json, "kind", "Job") &&
-		 (object_json_is(object_json_condition(json, "Complete"), "status", "True") ||
-		  object_json_is(object_json_condition(json, "Failed"), "status", "True")));
+		return is_withdrawn ? slice_is(id->entry, "Terminating")
+				    : !slice_is(id->sub, "storedVersions");
+	return !is_withdrawn && !is_finished_job(json) && !is_core(json, "PersistentVolume") &&
+	       !is_core(json, "Node");
 }
 
 static struct bytes without_the_past(struct undeletion *run, const struct restoration *one,
@@ -306,6 +313,25 @@ static struct bytes new_uid(struct undeletion *run)
 	return stored_new_uid(&run->work, bytes_of(seed, sizeof(seed)));
 }
 
+static struct bytes as_new(struct undeletion *run, struct restoration *one,
+			   const struct lifecycle *object, const json_t *json)
+{
+	struct workspace *work = &run->work;
+	struct bytes value = object->is_claim ? as_unbound_claim(run, one, object) : one->value;
+	struct bytes uid = new_uid(run);
+	const char *qos_class = object_json_text(json, "status.qosClass");
+
+	if (is_core(json, "Pod")) /* No update may change its class. */
+		value = object_edit_text(work, object_edit_phase(work, value, "Pending"),
+					 "status.qosClass", POD_QOS_CLASS,
+					 qos_class[0] ? qos_class : NULL);
+	/* A Job selects its Pods by its UID.  Elsewhere, the UID may be a part of another object's
+	 * name, as in the volume of a claim. */
+	if (object_json_is(json, "kind", "Job"))
+		value = stored_replace_uid(work, value, object->uid, uid);
+	return object_edit_text(work, value, "metadata.uid", METADATA_UID, (const char *)uid.data);
+}
+
 void undelete_prepare(struct undeletion *run, struct restoration *one)
 {
 	const struct lifecycle object = undelete_read(run, one->entry.value);
@@ -318,17 +344,13 @@ void undelete_prepare(struct undeletion *run, struct restoration *one)
 		one->note = "it is encrypted, so it keeps its UID and its owners";
 	} else if (!one->obstacle) {
 		one->value = without_the_past(run, one, &stored, json);
-		if (object_json_is(json, "kind", "Namespace") &&
-		    object_json_is(json, "apiVersion", "v1"))
+		if (is_core(json, "Namespace"))
 			one->value =
 				as_active_namespace(&run->work, one->value, stored.type.format);
 		if (one->is_withdrawn)
 			one->note = "the site will not see the deletion";
 		else
-			one->value = stored_replace_uid(
-				&run->work,
-				object.is_claim ? as_unbound_claim(run, one, &object) : one->value,
-				object.uid, new_uid(run));
+			one->value = as_new(run, one, &object, json);
 	}
 	json_decref(json);
 }

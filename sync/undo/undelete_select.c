@@ -268,17 +268,14 @@ static bool plan_withdrawal(struct undeletion *run)
 
 /* --- the plan --------------------------------------------------------------------------------- */
 
-/* Data comes before whatever would create it anew, such as a StatefulSet or an operator. */
+/* Each object comes before whatever would create it anew: a ServiceAccount before its namespace,
+ * and data before a StatefulSet or an operator. */
 static size_t rank_of(const struct restoration *one)
 {
-	static const char *const first[] = {DEFINITIONS,
-					    "namespaces",
-					    "serviceaccounts",
-					    "persistentvolumes",
-					    "persistentvolumeclaims",
-					    "secrets",
-					    "configmaps",
-					    "services/specs"};
+	static const char *const first[] = {
+		DEFINITIONS,	     "serviceaccounts",	       "namespaces",
+		"persistentvolumes", "persistentvolumeclaims", "secrets",
+		"configmaps",	     "services/specs"};
 	struct bytes resource = undelete_parts(one->run, one->entry.key).resource;
 	size_t rank = 0;
 

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* volume_keeper.c - the keeper's thread: reads the volumes, and writes what volume_plan.c decides. */
-#include "sync/undo/keeper_internal.h"
+/* volume_keeper.c - the keeper's thread, which writes what volume_plan.c decides. */
+#include "sync/undo/volume_keeper.h"
 
 #include "shim/base/list.h"
 #include "shim/base/log.h"
 #include "shim/base/slice.h"
+#include "sync/undo/keeper_internal.h"
 #include "sync/undo/volume_list.h"
 
 #include <assert.h>

@@ -23,7 +23,7 @@ struct volume_keeper_config {
 	int64_t term_ms_max; /* 0: no further volumes are kept, but existing terms still end */
 	const struct clock *clock;
 	bool is_idle; /* The store has no volumes of its own, so no thread is started. */
-	/* The callbacks run on the writer and on the keeper's thread.  A twin has no controllers. */
+	/* The callbacks run on the writer and the keeper's thread.  A twin has no controllers. */
 	bool (*has_controllers)(void *context, struct bytes key);
 	bool (*may_write)(void *context); /* false whenever clients may not write */
 	void *context;

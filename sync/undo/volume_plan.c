@@ -50,6 +50,15 @@ static int64_t term_ms(const struct keeper_round *round, const struct volume_vie
 	return age_ms < 0 ? max_ms : MIN(MAX(age_ms, TERM_MS_MIN), max_ms);
 }
 
+/* A restored database may show a volume as kept that has been in use again since. */
+static bool has_term(const struct keeper_round *round, const struct volume_record *record)
+{
+	const struct store *store = round->keeper->store;
+	int64_t began = (int64_t)record->began;
+
+	return began > store_restored(store) && began >= store_moved(store);
+}
+
 static int64_t left_ms(const struct keeper_round *round, const struct volume_record *record)
 {
 	return MAX((int64_t)record->left_ms - round->keeper->unsaved_ms, 0);
@@ -90,7 +99,7 @@ static struct volume_plan keep(struct keeper_round *round, const struct volume_v
 	/* A user has replaced the time by a text that says nothing to kedge. */
 	if (text.size && !columns_read_time((const char *)text.data, &until_s) && !is_due)
 		return plan;
-	if (!record->began || (!text.size && view->is_refused)) {
+	if (!has_term(round, record) || (!text.size && view->is_refused)) {
 		record->began = (uint64_t)round->revision;
 		record->left_ms = (uint64_t)(term_ms(round, view) + round->keeper->unsaved_ms);
 		plan.event = "keeping a volume that has lost its claim";

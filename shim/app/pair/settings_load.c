@@ -120,6 +120,11 @@ void pair_settings_load(struct pair_settings *settings, const struct config *con
 	add(settings, "pod-access", "%s", config->pod_access);
 	add_list(settings, "pod-access-namespaces", config->pod_access_namespaces);
 	add(settings, SETTING_RULES, "%s", "");
+	/* Release 0.7.0 reads only the first 24 settings. */
+	add(settings, "keep-volumes", "%" PRId64 "s",
+	    (int64_t)(config->keep_volumes_ns / NS_PER_SECOND));
+	add(settings, "keep-deleted", "%" PRId64 "s",
+	    (int64_t)(config->keep_deleted_ns / NS_PER_SECOND));
 }
 
 void pair_settings_reload(struct pair_settings *settings, const struct config *config)

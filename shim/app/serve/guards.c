@@ -50,15 +50,19 @@ static enum err note_local_deletion(const struct program *program, struct apply 
 	struct stamper *stamper = stampers_find(&program->sync_stamp, key);
 	uint8_t room[SPACE_NAME_BYTES];
 	struct apply_row row;
+	struct bytes name;
 	enum err e;
 
 	if (!stamper || stamper_rule(stamper, key))
 		return ERR_OK;
+	name = space_inside(&stamper->space, key, room);
+	if (!deleted_is_allowed(&stamper->config, stamper->scope, BYTES_LITERAL(""), name))
+		return ERR_OK;
 	e = apply_get_or_lost(store, key, &row);
 	if (e || row.kv.lease)
 		return e;
-	return deleted_note(stamper, &(struct space_apply){&stamper->space, store},
-			    space_inside(&stamper->space, key, room), row.kv.value, true);
+	return deleted_note(stamper, &(struct space_apply){&stamper->space, store}, name,
+			    row.kv.value, true);
 }
 
 static bool is_joined_cluster(const struct program *program, struct bytes key)

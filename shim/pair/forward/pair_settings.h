@@ -16,7 +16,7 @@
 
 #define SETTING_TOKEN_KEY "auth-token-key"
 #define SETTING_RULES "sync-rules"
-#define PAIR_SETTINGS_MAX 24
+#define PAIR_SETTINGS_MAX 32
 #define SETTING_VALUE_BYTES 64 /* longer values are represented by a digest */
 
 struct pair_setting {

@@ -109,7 +109,7 @@ enum err transport_send(struct transport *transport, uint64_t session,
 /* Bytes that are queued for sending in the open session.  Any thread. */
 size_t transport_unsent_bytes(struct transport *transport);
 
-/* Sets the heartbeats' volume_to_free, and returns that of the connected peer, or 0.  Any thread. */
+/* Sets volume_to_free in the heartbeats.  Returns the connected peer's, or 0.  Any thread. */
 uint64_t transport_exchange_volume(struct transport *transport, uint64_t own);
 
 /* For `kedge pair status`. */

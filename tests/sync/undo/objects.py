@@ -13,7 +13,8 @@ from machines import TWIN, Etcd, Member, encode, start_hub, status, values  # no
 KINDS = {"namespaces": "Namespace", "configmaps": "ConfigMap", "secrets": "Secret", "pods": "Pod", "events": "Event",
          "persistentvolumes": "PersistentVolume", "persistentvolumeclaims": "PersistentVolumeClaim",
          "statefulsets": "StatefulSet", "jobs": "Job", "leases": "Lease", "services": "Service",
-         "example.com": "Widget", "apiextensions.k8s.io": "CustomResourceDefinition"}
+         "serviceaccounts": "ServiceAccount", "example.com": "Widget",
+         "apiextensions.k8s.io": "CustomResourceDefinition"}
 LONG_AGO = "2020-01-01T00:00:00Z"
 
 

@@ -32,6 +32,7 @@ def namespace(site, where, store):
     shop.create("pods/shop/once", spec={"restartPolicy": "Never"})
     shop.create("jobs/shop/done", status={"conditions": [{"type": "Complete", "status": "True"}]})
     shop.create("events/shop/e")
+    shop.create("serviceaccounts/shop/default")
     shop.create("configmaps/shop/earlier")
     bind(shop, "v", "data", metadata=owned)
     twin.shows("persistentvolumes/v")
@@ -40,7 +41,7 @@ def namespace(site, where, store):
     time.sleep(1.1)  # A deletionTimestamp has whole seconds.
     terminate(shop, "namespaces/shop")
     for key in ("statefulsets/shop/db", "secrets/shop/db", "pods/shop/db-0", "pods/shop/once", "jobs/shop/done",
-                "events/shop/e"):
+                "events/shop/e", "serviceaccounts/shop/default"):
         shop.delete(key)
     release(shop, "v", "data")
     shop.delete("namespaces/shop")
@@ -51,7 +52,8 @@ def namespace(site, where, store):
         side.server.stop()
         side.server.start()
         eventually("the hub has loaded the site", lambda: side.server.command("undelete").returncode == 0)
-    expected = ["namespaces/shop", CLAIM, "secrets/shop/db", "jobs/shop/done", "statefulsets/shop/db"]
+    expected = ["serviceaccounts/shop/default", "namespaces/shop", CLAIM, "secrets/shop/db", "jobs/shop/done",
+                "statefulsets/shop/db"]
     require(f"the list has no Events and no Pods of controllers: {side.deleted()}",
             sorted(side.deleted()) == sorted([*expected, "configmaps/shop/earlier", "pods/shop/once"]))
     refused = side.server.command("undelete", "secrets/shop/db")

@@ -85,6 +85,20 @@ def plain_pair(site):
     b.shows(VOLUME, lambda volume: policy(volume) == "Delete")
 
 
+def restored(site):
+    """The volume may have been in use again after the snapshot, so its old term no longer counts."""
+    _, shop = connect(site)
+    bind(shop, "v", "data")
+    release(shop, "v", "data")
+    snapshot = str(site.directory / "snapshot.db")
+    shop.server.must("snapshot", "save", snapshot)
+    shop.server.stop()
+    shop.server.must("snapshot", "restore", snapshot, "--replace")
+    shop.server.log.write_text("")
+    shop.server.start()
+    eventually("a new term begins", lambda: "keeping a volume" in shop.server.log.read_text())
+
+
 def like_etcd(site):
     server = Side(single(site))
     server.create("namespaces/kube-system")
@@ -147,5 +161,5 @@ def full_disk(site, where):
 
 if __name__ == "__main__":
     sys.exit(run_all(globals(), sys.argv[2:] or [
-        "from_twin:own", "from_twin:etcd", "lost_retain:before", "lost_retain:after", "plain_pair", "like_etcd",
-        "cleared", "full_disk:leader", "full_disk:follower"]))
+        "from_twin:own", "from_twin:etcd", "lost_retain:before", "lost_retain:after", "plain_pair", "restored",
+        "like_etcd", "cleared", "full_disk:leader", "full_disk:follower"]))

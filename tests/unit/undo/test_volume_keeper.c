@@ -34,7 +34,8 @@
 	"\",\"namespace\":\"shop\"," metadata "},\"spec\":{" spec "}}"
 #define POD(status) \
 	"{\"kind\":\"Pod\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"p\"},\"spec\":" \
-	"{\"volumes\":[{\"persistentVolumeClaim\":{\"claimName\":\"new\"}}]},\"status\":{" status "}}"
+	"{\"volumes\":[{\"persistentVolumeClaim\":{\"claimName\":\"new\"}}]}," \
+	"\"status\":{" status "}}"
 #define UNSCHEDULED(why) "\"conditions\":[{\"type\":\"PodScheduled\",\"message\":\"" why "\"}]"
 #define NODE(pressure) \
 	"{\"kind\":\"Node\",\"apiVersion\":\"v1\",\"metadata\":{\"name\":\"box\"},\"status\":" \
