@@ -44,18 +44,24 @@ static bool is_among(struct bytes resource, const char *const *names)
 	return *names != NULL;
 }
 
+static bool mentions(struct bytes value, const char *text)
+{
+	return memmem(value.data, value.size, text, strlen(text));
+}
+
+/* Two controllers mark their objects with a label instead of an owner. */
 static bool has_controller(struct bytes resource, struct bytes value,
 			   const struct lifecycle *object)
 {
-	static const char managed_endpoints[] = "endpoints.kubernetes.io/managed-by";
-
 	if (!object->name.size)
 		return is_among(resource, controlled);
 	for (size_t i = 0; i < object->owner_count; i++)
 		if (object->owners[i].is_controller)
 			return true;
-	return slice_is(resource, "services/endpoints") &&
-	       memmem(value.data, value.size, managed_endpoints, strlen(managed_endpoints));
+	if (slice_is(resource, "services/endpoints"))
+		return mentions(value, "endpoints.kubernetes.io/managed-by");
+	return slice_is(resource, "apiregistration.k8s.io/apiservices") &&
+	       mentions(value, "kube-aggregator.kubernetes.io/automanaged");
 }
 
 static bool is_worth_keeping(const struct rules_key *key, struct bytes value,

@@ -15,7 +15,8 @@
 
 struct restoration {
 	struct undeletion *run;
-	struct deleted_entry entry; /* with its value; revision 0: the deletion is not finished */
+	struct deleted_entry entry; /* with its value */
+	bool is_unfinished;	    /* The object still exists, with a deletionTimestamp. */
 	/* The site never learns of the deletion, so the object comes back exactly as it was. */
 	bool is_withdrawn;
 	int64_t seen; /* the key's newest revision */
@@ -31,7 +32,7 @@ struct undeletion {
 	int64_t id, from; /* its --id and --from; or 0 */
 	bool is_changing;
 	int64_t began_ms; /* when the deletion of the named namespace or definition began */
-	struct deleted_entry *entries; /* without their values */
+	struct deleted_entry *entries; /* Only those of unfinished deletions have their values. */
 	size_t entry_count, entry_capacity;
 	struct restoration *plan;
 	size_t count, capacity;

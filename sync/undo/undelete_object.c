@@ -116,8 +116,10 @@ static const char *require(struct undeletion *run, struct bytes key)
 {
 	struct key_report report;
 	bool is_terminating = undelete_present(run, key, &report).is_terminating;
+	const struct restoration *planned =
+		report.live && !is_terminating ? NULL : undelete_planned(run, key);
 
-	if (report.live ? !is_terminating : undelete_planned(run, key) != NULL)
+	if (report.live ? !is_terminating || (planned && planned->is_unfinished) : planned != NULL)
 		return NULL;
 	return (const char *)workspace_format(&run->work, "%s must be restored first",
 					      key_text(run, key))
@@ -147,12 +149,14 @@ static const char *find_obstacle(struct undeletion *run, struct restoration *one
 	const char *missing;
 
 	one->seen = report.newest_revision;
-	if (report.live && one->entry.revision) {
+	if (report.live && !one->is_unfinished) {
 		if (object->volume.size && !bytes_equal(object->volume, present.volume) &&
 		    undelete_has_volume(run, object))
 			refuse_claim(run, one, object, present.is_terminating);
 		return "an object with this name exists";
 	}
+	if (one->is_withdrawn)
+		return find_missing_container(run, &key);
 	if (object->is_released && !object->is_retained)
 		return "Kubernetes has deleted its data";
 	if (run->is_bulk && lifecycle_is_ephemeral(object))
@@ -187,6 +191,16 @@ static bool find_owner(void *context, const struct keys_row *row)
 	return !search->found;
 }
 
+static bool returns_as_it_was(struct undeletion *run, const struct object_reference *owner)
+{
+	for (const struct restoration *one = run->plan; one < run->plan + run->count; one++)
+		if (one->is_withdrawn &&
+		    bytes_equal(undelete_parts(run, one->entry.key).name, owner->name) &&
+		    bytes_equal(undelete_read(run, one->entry.value).uid, owner->uid))
+			return true;
+	return false;
+}
+
 static bool has_owner(struct undeletion *run, const struct lifecycle *object, struct bytes uid)
 {
 	for (size_t i = 0; i < object->owner_count; i++) {
@@ -197,7 +211,8 @@ static bool has_owner(struct undeletion *run, const struct lifecycle *object, st
 		if (kind && group.size < owner->api_version.size && !kind_has_group(kind, group))
 			kind = NULL;
 		if (bytes_equal(owner->uid, uid))
-			return search((struct object_search){run, .owner = owner},
+			return returns_as_it_was(run, owner) ||
+			       search((struct object_search){run, .owner = owner},
 				      undelete_key(run, kind ? kind->stored : text_of(run, group),
 						   BYTES_LITERAL("")),
 				      false, find_owner);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* undelete_select.c - finds the entries that `kedge undelete` restores. */
+#include "sync/engine/gate/survey.h"
 #include "sync/ledger/kept_volume.h"
 #include "sync/query/columns.h"
 #include "sync/undo/undelete_internal.h"
@@ -25,18 +26,81 @@ static bool add_entry(void *context, const struct deleted_entry *entry)
 	return !run->work.failed;
 }
 
-bool undelete_load(struct undeletion *run)
+/* The write that began the object's deletion, if it is this hub's and has not reached the site. */
+static const struct sibling *find_undelivered_deletion(const struct engine *engine,
+						       const struct state *state)
 {
-	return !reply_error(run->reply, deleted_scan(&run->reply->inspect->reader, add_entry, run));
+	const struct actor self = engine_self(engine);
+
+	for (size_t i = 0; state->count == 1 && i < state->births->count; i++) {
+		const struct cell *cell = &state->births->cells[i];
+		const struct dot *dot = &cell->siblings->dot;
+
+		if (stored_column_in(&cell->id, "metadata", "deletionTimestamp") &&
+		    cell->count == 1 && !memcmp(&dot->actor.site, &self.site, SITE_BYTES) &&
+		    engine_is_undelivered(engine, dot->revision))
+			return cell->siblings;
+	}
+	return NULL;
 }
 
-static struct deleted_entry with_value(struct undeletion *run, const struct deleted_entry *entry)
+/* A twin has no controllers, so there an object with finalizers stays until its site is back. */
+static bool add_unfinished(void *context, const struct keys_row *row)
 {
-	struct deleted_entry whole = *entry;
+	struct undeletion *run = context;
+	const struct engine *engine = run->reply->inspect->config.engine;
+	const struct sibling *deletion = NULL;
+	struct key_report report;
+	struct arena scratch;
 
-	reply_error(run->reply,
-		    deleted_get_value(&run->reply->inspect->reader, &run->work.arena, &whole));
-	return whole;
+	arena_init(&scratch, KEY_ARENA_BYTES);
+	if (row->live && engine_is_undelivered(engine, row->newest_revision) &&
+	    reply_report(run->reply, row->key, &scratch, &report) && !report.is_held)
+		deletion = find_undelivered_deletion(engine, &report.state);
+	if (deletion && workspace_grow(&run->work, &run->entries, run->entry_count,
+				       &run->entry_capacity, sizeof(*run->entries)))
+		run->entries[run->entry_count++] =
+			(struct deleted_entry){.revision = deletion->dot.revision,
+					       .key = WORKSPACE_JOIN(&run->work, row->key),
+					       .at_ms = hlc_wall_ms(deletion->stamp),
+					       .is_own = true,
+					       .value = WORKSPACE_JOIN(&run->work, report.value)};
+	arena_fini(&scratch);
+	return !run->work.failed && !reply_failed(run->reply);
+}
+
+static int by_age(const void *a, const void *b)
+{
+	const struct deleted_entry *x = a, *y = b;
+
+	return (x->revision > y->revision) - (x->revision < y->revision);
+}
+
+bool undelete_load(struct undeletion *run)
+{
+	struct reply *reply = run->reply;
+	struct engine *engine = reply->inspect->config.engine;
+
+	reply_error(reply, deleted_scan(&reply->inspect->reader, add_entry, run));
+	if (!reply->question.forgets && engine_is_undelivered(engine, INT64_MAX))
+		reply_error(reply, survey_scan(engine, rules_registry(reply->scope->view.rules),
+					       false, add_unfinished, run));
+	if (run->entry_count)
+		qsort(run->entries, run->entry_count, sizeof(*run->entries), by_age);
+	return !reply_failed(reply);
+}
+
+static struct restoration with_value(struct undeletion *run, const struct deleted_entry *entry)
+{
+	struct restoration one = {run, *entry, .is_unfinished = entry->value.size};
+
+	if (!one.is_unfinished)
+		reply_error(run->reply, deleted_get_value(&run->reply->inspect->reader,
+							  &run->work.arena, &one.entry));
+	one.is_withdrawn =
+		entry->is_own &&
+		engine_is_undelivered(run->reply->inspect->config.engine, entry->revision);
+	return one;
 }
 
 struct bytes undelete_key(struct undeletion *run, const char *resource, struct bytes name)
@@ -97,10 +161,10 @@ static int64_t time_of(struct bytes value, const char *path)
 
 /* --- one key ---------------------------------------------------------------------------------- */
 
-static void plan(struct undeletion *run, struct deleted_entry entry)
+static void plan(struct undeletion *run, struct restoration one)
 {
 	if (workspace_grow(&run->work, &run->plan, run->count, &run->capacity, sizeof(*run->plan)))
-		run->plan[run->count++] = (struct restoration){run, .entry = entry};
+		run->plan[run->count++] = one;
 }
 
 /* A StatefulSet replaces a deleted claim by an empty one, which the user then deletes too.  So of
@@ -112,7 +176,7 @@ static int64_t merit(struct undeletion *run, const struct deleted_entry *entry)
 
 	if (!slice_is(undelete_parts(run, entry->key).resource, "persistentvolumeclaims"))
 		return 0;
-	whole = with_value(run, entry);
+	whole = with_value(run, entry).entry;
 	claim = undelete_read(run, whole.value);
 	if (!claim.volume.size || !undelete_has_volume(run, &claim))
 		return INT64_MIN;
@@ -124,7 +188,7 @@ static int by_key_and_age(const void *a, const void *b)
 	const struct deleted_entry *x = a, *y = b;
 	int order = bytes_compare(x->key, y->key);
 
-	return order ? order : (x->revision > y->revision) - (x->revision < y->revision);
+	return order ? order : by_age(a, b);
 }
 
 typedef bool entry_filter_fn(struct undeletion *run, const struct deleted_entry *entry);
@@ -169,16 +233,23 @@ static bool is_content(struct undeletion *run, const struct deleted_entry *entry
 	const struct rules_key outer = undelete_parts(run, container->key);
 	const struct rules_key inner = undelete_parts(run, entry->key);
 	struct bytes group = outer.name, plural = slice_cut(&group, '.'), resource = inner.resource;
+	bool is_inside = slice_is(outer.resource, DEFINITIONS)
+				 ? bytes_equal(slice_cut(&resource, '/'), group) &&
+					   bytes_equal(resource, plural)
+				 : bytes_equal(inner.namespace, outer.name);
 
-	if (bytes_equal(entry->key, container->key) || !reply_wants(run->reply, entry->key) ||
-	    entry->at_ms > container->at_ms + BACKLOG_MS)
+	if (!is_inside || bytes_equal(entry->key, container->key) ||
+	    !reply_wants(run->reply, entry->key))
+		return false;
+	if (run->plan->is_withdrawn)
+		return entry->is_own &&
+		       engine_is_undelivered(run->reply->inspect->config.engine, entry->revision);
+	if (entry->at_ms > container->at_ms + BACKLOG_MS)
 		return false;
 	if (slice_is(outer.resource, DEFINITIONS))
-		return bytes_equal(slice_cut(&resource, '/'), group) &&
-		       bytes_equal(resource, plural) && entry->at_ms >= run->began_ms;
-	if (!bytes_equal(inner.namespace, outer.name) ||
-	    (entry->namespace_uid.size &&
-	     !bytes_equal(entry->namespace_uid, container->namespace_uid)))
+		return entry->at_ms >= run->began_ms;
+	if (entry->namespace_uid.size &&
+	    !bytes_equal(entry->namespace_uid, container->namespace_uid))
 		return false;
 	/* Deletions from the peer can arrive before the namespace is shown as terminating. */
 	return entry->is_with_namespace ||
@@ -200,7 +271,8 @@ static void plan_contents(struct undeletion *run)
 	plan_matching(run, is_content);
 }
 
-/* A volume with Retain has left its files behind, so its claim needs it back. */
+/* A claim needs its volume back if that still has its files: because of Retain, or because the site
+ * has not seen its deletion. */
 static void plan_volume_of(struct undeletion *run, struct bytes value)
 {
 	struct lifecycle claim = undelete_read(run, value);
@@ -210,60 +282,17 @@ static void plan_volume_of(struct undeletion *run, struct bytes value)
 	if (!claim.volume.size || undelete_planned(run, key))
 		return;
 	undelete_present(run, key, &report);
-	for (size_t i = run->entry_count; !report.live && i--;) {
-		struct deleted_entry whole;
+	for (size_t i = run->entry_count; i--;) {
+		struct restoration volume;
 
 		if (!bytes_equal(run->entries[i].key, key))
 			continue;
-		whole = with_value(run, &run->entries[i]);
-		if (undelete_read(run, whole.value).is_retained)
-			plan(run, whole);
+		volume = with_value(run, &run->entries[i]);
+		if (volume.is_unfinished ||
+		    (!report.live && undelete_read(run, volume.entry.value).is_retained))
+			plan(run, volume);
 		return;
 	}
-}
-
-/* --- a deletion that has not left the hub ----------------------------------------------------- */
-
-static bool is_withdrawable(struct undeletion *run, const struct key_report *report)
-{
-	const struct engine *engine = run->reply->inspect->config.engine;
-	const struct actor self = engine_self(engine);
-	const struct birth *birth = report->state.births;
-
-	for (size_t i = 0; report->state.count == 1 && i < birth->count; i++) {
-		const struct cell *cell = &birth->cells[i];
-
-		if (stored_column_in(&cell->id, "metadata", "deletionTimestamp"))
-			return cell->count == 1 &&
-			       !memcmp(&cell->siblings->dot.actor.site, &self.site, SITE_BYTES) &&
-			       engine_is_undelivered(engine, cell->siblings->dot.revision);
-	}
-	return false;
-}
-
-/* A twin has no controllers, so there an object with finalizers stays until its site is back. */
-static bool plan_withdrawal(struct undeletion *run)
-{
-	struct key_report report;
-	struct lifecycle present = undelete_present(run, run->key, &report);
-
-	if (!present.is_terminating || run->id)
-		return false;
-	if (run->count && present.is_claim && merit(run, &run->plan->entry) != INT64_MIN &&
-	    !bytes_equal(undelete_read(run, run->plan->entry.value).volume, present.volume))
-		return false; /* It is the empty claim that has taken the name. */
-	run->count = 0;
-	if (!is_withdrawable(run, &report)) {
-		reply_fail(run->reply,
-			   "Try again when it is gone. If `kedge pending list` shows the deletion, "
-			   "reject it instead",
-			   "it is still being deleted");
-		return true;
-	}
-	plan(run, (struct deleted_entry){.key = run->key, .value = report.value});
-	if (run->count)
-		run->plan->is_withdrawn = true;
-	return true;
 }
 
 /* --- the plan --------------------------------------------------------------------------------- */
@@ -293,24 +322,35 @@ static int by_rank(const void *a, const void *b)
 			       : bytes_compare(x->entry.key, y->entry.key);
 }
 
+/* An empty claim that has taken the name of the planned one gets a better explanation later. */
+static void refuse_if_terminating(struct undeletion *run)
+{
+	struct key_report report;
+	const struct lifecycle present = undelete_present(run, run->key, &report);
+	const struct restoration *named = run->count ? run->plan : NULL;
+
+	if (present.is_terminating &&
+	    !(named &&
+	      (named->is_unfinished ||
+	       !bytes_equal(undelete_read(run, named->entry.value).volume, present.volume))))
+		reply_fail(run->reply,
+			   "Try again when it is gone. If `kedge pending list` shows the deletion, "
+			   "reject it instead",
+			   "it is still being deleted");
+}
+
 void undelete_select(struct undeletion *run)
 {
-	struct engine *engine = run->reply->inspect->config.engine;
-
 	if (run->entry_count)
 		qsort(run->entries, run->entry_count, sizeof(*run->entries), by_key_and_age);
 	run->is_bulk = !run->key.size;
 	plan_matching(run, undelete_is_named);
-	if (run->key.size && plan_withdrawal(run))
-		return;
+	if (run->key.size)
+		refuse_if_terminating(run);
 	if (run->key.size && run->count)
 		plan_contents(run);
 	for (size_t i = 0, count = run->count; i < count && !reply_failed(run->reply); i++)
 		plan_volume_of(run, run->plan[i].entry.value);
-	for (size_t i = 0; i < run->count; i++)
-		run->plan[i].is_withdrawn =
-			run->plan[i].entry.is_own &&
-			engine_is_undelivered(engine, run->plan[i].entry.revision);
 	if (run->count)
 		qsort(run->plan, run->count, sizeof(*run->plan), by_rank);
 }

@@ -112,7 +112,9 @@ def volumes(site):
 def withdrawn(site, store):
     """A deletion that has not reached the site is undone so that the site never sees it."""
     twin, shop = connect(site, store)
-    uids = {key: shop.create(key) for key in ("statefulsets/shop/db", CLAIM, "configmaps/shop/last")}
+    uids = {"statefulsets/shop/db": shop.create("statefulsets/shop/db")}
+    uids[CLAIM] = shop.create(CLAIM, {"ownerReferences": [owner("StatefulSet", "db", uids["statefulsets/shop/db"])]})
+    shop.create("configmaps/shop/last")
     twin.shows("configmaps/shop/last")
     terminate(twin, "configmaps/shop/last")
     shop.shows("configmaps/shop/last", lambda found: "deletionTimestamp" in found["metadata"])
@@ -122,16 +124,19 @@ def withdrawn(site, store):
             "still being deleted" in twin.server.command("undelete", "configmaps/shop/last").stderr)
     created = shop.store.call("kv/range", key=encode(shop.prefix + "statefulsets/shop/db"))["kvs"][0]
     terminate(twin, CLAIM)
+    terminate(twin, "namespaces/shop")
     twin.delete("statefulsets/shop/db")
-    eventually("the hub has the deletions", twin.deleted)
-    for key in CLAIM, "statefulsets/shop/db":
-        twin.server.must("undelete", key)
+    eventually("the hub lists the deletions",
+               lambda: twin.deleted() == ["statefulsets/shop/db", "namespaces/shop", CLAIM])
+    twin.server.must("undelete", *(["namespaces/shop"] if store == "own" else ["--all"]))
     twin.create("configmaps/shop/marker")
     shop.server.must("resume")
     shop.shows("configmaps/shop/marker")
     for key in CLAIM, "statefulsets/shop/db":
         found = shop.get(key)["metadata"]
         require(f"{key} is as it was: {found}", found["uid"] == uids[key] and "deletionTimestamp" not in found)
+    require("the claim has its owner", shop.get(CLAIM)["metadata"]["ownerReferences"])
+    require("the namespace is active", shop.get("namespaces/shop")["status"] == {"phase": "Active"})
     require("the site has seen no deletion", created["create_revision"] == shop.store.call(
         "kv/range", key=encode(shop.prefix + "statefulsets/shop/db"))["kvs"][0]["create_revision"])
 
