@@ -153,7 +153,8 @@ static bool is_plain_uid(struct bytes uid)
 struct volume_plan volume_plan(struct keeper_round *round, const struct volume_view *view)
 {
 	const struct lifecycle *volume = &view->volume;
-	const struct volume_plan nothing = {.record = {view->record.binding, view->record.marks}};
+	const struct volume_plan nothing = {
+		.record = {.binding = view->record.binding, .marks = view->record.marks}};
 	struct workspace *work = &round->work;
 	bool is_due = view->is_refused || (view->record.marks & VOLUME_DUE), has_claim;
 	bool is_ours = is_due || volume_is_kept(volume);
