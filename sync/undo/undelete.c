@@ -285,6 +285,8 @@ static void answer(struct reply *reply)
 	};
 	workspace_init(&run->work);
 	reply->waits = true;
+	if (question->forgets)
+		reply->operation = "erase";
 	if (!run->is_changing && (question->forgets || question->id))
 		reply_fail(reply, "Name a key, or add --all", "no object is named");
 	if (!reply_failed(reply) && undelete_load(run)) {

@@ -65,6 +65,8 @@ bool undelete_has_volume(struct undeletion *run, const struct lifecycle *claim);
 
 /* --- undelete_object.c --- */
 
+/* Fails the reply, because the object with this key is being deleted. */
+void undelete_refuse_terminating(struct undeletion *run, struct bytes key);
 /* Sets the value, or the obstacle. */
 void undelete_prepare(struct undeletion *run, struct restoration *one);
 

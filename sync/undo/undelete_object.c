@@ -22,6 +22,7 @@ struct object_search {
 	struct undeletion *run;
 	const struct restoration *one;
 	const struct object_reference *owner;
+	struct bytes namespace;
 	const char *found; /* in the workspace */
 };
 
@@ -112,6 +113,33 @@ static bool find_clash(void *context, const struct keys_row *row)
 	return !search->found;
 }
 
+static bool find_content(void *context, const struct keys_row *row)
+{
+	struct object_search *search = context;
+	const struct rules_key key = undelete_parts(search->run, row->key);
+
+	if (row->live && bytes_equal(key.namespace, search->namespace) &&
+	    !slice_is(key.resource, "namespaces") && !slice_is(key.resource, "events"))
+		search->found = key_text(search->run, row->key);
+	return !search->found;
+}
+
+void undelete_refuse_terminating(struct undeletion *run, struct bytes key)
+{
+	const struct rules_key parts = undelete_parts(run, key);
+	const char *left = NULL;
+
+	if (slice_is(parts.resource, "namespaces"))
+		left = search((struct object_search){run, .namespace = parts.name},
+			      rules_registry(run->reply->scope->view.rules), false, find_content);
+	reply_fail(
+		run->reply,
+		"Try again when it is gone, and remove any finalizer that blocks that. If `kedge "
+		"pending list` shows the deletion, reject it instead",
+		"%s is still being deleted%s%s", key_text(run, key),
+		left ? ", and still contains " : "", left ? left : "");
+}
+
 static const char *require(struct undeletion *run, struct bytes key)
 {
 	struct key_report report;
@@ -121,6 +149,8 @@ static const char *require(struct undeletion *run, struct bytes key)
 
 	if (report.live ? !is_terminating || (planned && planned->is_unfinished) : planned != NULL)
 		return NULL;
+	if (report.live)
+		undelete_refuse_terminating(run, key);
 	return (const char *)workspace_format(&run->work, "%s must be restored first",
 					      key_text(run, key))
 		.data;

@@ -6,6 +6,7 @@
 #include "sync/undo/undelete_internal.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* The deletions that a site made while it was disconnected reach its hub within this time. */
 #define BACKLOG_MS (600 * MS_PER_SECOND)
@@ -167,20 +168,42 @@ static void plan(struct undeletion *run, struct restoration one)
 		run->plan[run->count++] = one;
 }
 
-/* A StatefulSet replaces a deleted claim by an empty one, which the user then deletes too.  So of
- * the claims that still have a volume, the one that has existed longest is chosen. */
-static int64_t merit(struct undeletion *run, const struct deleted_entry *entry)
+/* For how long the claim had existed, if its volume still waits for it; otherwise 0. */
+static int64_t data_age_ms(struct undeletion *run, const struct deleted_entry *entry)
 {
-	struct deleted_entry whole;
-	struct lifecycle claim;
+	struct key_report report;
+	struct lifecycle claim, volume;
+	struct bytes value;
 
 	if (!slice_is(undelete_parts(run, entry->key).resource, "persistentvolumeclaims"))
 		return 0;
-	whole = with_value(run, entry).entry;
-	claim = undelete_read(run, whole.value);
-	if (!claim.volume.size || !undelete_has_volume(run, &claim))
-		return INT64_MIN;
-	return entry->at_ms - time_of(whole.value, "metadata.creationTimestamp");
+	value = with_value(run, entry).entry.value;
+	claim = undelete_read(run, value);
+	volume = undelete_present(run, undelete_key(run, "persistentvolumes", claim.volume),
+				  &report);
+	if (!bytes_equal(volume.claim.uid, claim.uid) || !undelete_has_volume(run, &claim))
+		return 0;
+	return MAX(entry->at_ms - time_of(value, "metadata.creationTimestamp"), 1);
+}
+
+/* A StatefulSet or a GitOps tool replaces what was deleted by an empty claim or namespace, which the
+ * user then deletes too.  So the deletion with the oldest data is preferred to the latest one. */
+static int64_t merit(struct undeletion *run, const struct deleted_entry *entry)
+{
+	int64_t oldest_ms = 0;
+
+	if (!slice_is(undelete_parts(run, entry->key).resource, "namespaces"))
+		return data_age_ms(run, entry);
+	if (entry->value.size)
+		return INT64_MAX; /* It still exists. */
+	for (size_t i = 0; i < run->entry_count; i++)
+		if (run->entries[i].is_with_namespace >= entry->is_with_namespace &&
+		    bytes_equal(run->entries[i].namespace_uid, entry->namespace_uid)) {
+			int64_t age_ms = data_age_ms(run, &run->entries[i]);
+
+			oldest_ms = MAX(oldest_ms, age_ms);
+		}
+	return oldest_ms;
 }
 
 static int by_key_and_age(const void *a, const void *b)
@@ -197,23 +220,28 @@ typedef bool entry_filter_fn(struct undeletion *run, const struct deleted_entry 
 static void plan_matching(struct undeletion *run, entry_filter_fn *matches)
 {
 	const struct deleted_entry *best = NULL;
-	int64_t best_merit = 0;
+	bool has_choice = false;
 
 	for (size_t i = 0; i < run->entry_count && !reply_failed(run->reply); i++) {
 		const struct deleted_entry *entry = &run->entries[i];
+		struct restoration chosen;
 
 		if (matches(run, entry)) {
-			int64_t own = merit(run, entry);
-
-			if (!best || own >= best_merit) {
+			has_choice = best != NULL;
+			if (!best || merit(run, entry) >= merit(run, best))
 				best = entry;
-				best_merit = own;
-			}
 		}
-		if (best && (i + 1 == run->entry_count || !bytes_equal(entry[1].key, entry->key))) {
-			plan(run, with_value(run, best));
-			best = NULL;
-		}
+		if (!best || (i + 1 < run->entry_count && bytes_equal(entry[1].key, entry->key)))
+			continue;
+		chosen = with_value(run, best);
+		if (has_choice)
+			chosen.note =
+				(const char *)workspace_format(
+					&run->work, "deleted several times; this is --id %lld",
+					(long long)best->revision)
+					.data;
+		plan(run, chosen);
+		best = NULL;
 	}
 }
 
@@ -333,10 +361,7 @@ static void refuse_if_terminating(struct undeletion *run)
 	    !(named &&
 	      (named->is_unfinished ||
 	       !bytes_equal(undelete_read(run, named->entry.value).volume, present.volume))))
-		reply_fail(run->reply,
-			   "Try again when it is gone. If `kedge pending list` shows the deletion, "
-			   "reject it instead",
-			   "it is still being deleted");
+		undelete_refuse_terminating(run, run->key);
 }
 
 void undelete_select(struct undeletion *run)

@@ -94,6 +94,26 @@ def taken_name(site):
     require("the empty volume stays kept", is_kept(shop.get("persistentvolumes/empty")))
 
 
+def deleted_twice(site):
+    """A namespace that was created again, and deleted to make way, does not hide the one with the data."""
+    _, shop = connect(site)
+
+    def delete_namespace(volume):
+        terminate(shop, "namespaces/shop")
+        refused = shop.server.command("undelete", "namespaces/shop")
+        require(f"what keeps the namespace is named: {refused}", refused.returncode == 1 and CLAIM in refused.stderr)
+        release(shop, volume, "data")
+        shop.delete("namespaces/shop")
+
+    bind(shop, "v", "data")
+    delete_namespace("v")
+    shop.create("namespaces/shop")
+    bind(shop, "empty", "data", metadata={"creationTimestamp": time.strftime("%FT%TZ", time.gmtime())})
+    delete_namespace("empty")
+    require("the choice is explained", "--id" in shop.server.must("undelete", "namespaces/shop"))
+    shop.shows("persistentvolumes/v", lambda volume: volume["status"]["phase"] == "Bound")
+
+
 def volumes(site):
     """A claim brings its retained volume along, and does not wait for one whose data is gone."""
     _, shop = connect(site, site_flags=["--keep-volumes", "0"])
@@ -245,5 +265,6 @@ def purge(site):
 
 if __name__ == "__main__":
     sys.exit(run_all(globals(), sys.argv[2:] or [
-        "namespace:site:own", "namespace:hub:own", "namespace:hub:etcd", "taken_name", "volumes", "withdrawn:own",
-        "withdrawn:etcd", "owners_and_obstacles", "rules:own", "rules:etcd", "erasing", "bounded", "purge"]))
+        "namespace:site:own", "namespace:hub:own", "namespace:hub:etcd", "taken_name", "deleted_twice", "volumes",
+        "withdrawn:own", "withdrawn:etcd", "owners_and_obstacles", "rules:own", "rules:etcd", "erasing", "bounded",
+        "purge"]))

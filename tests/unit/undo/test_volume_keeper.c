@@ -230,6 +230,7 @@ static void test_time_counts_only_while_the_server_leads(void **state)
 	pass(DAY_MS, 2);
 	leads = false;
 	pass(30 * DAY_MS, 2);
+	pass(9 * MINUTE_MS, 1);
 	leads = true;
 	expires_after(KEY("a"), 6 * DAY_MS);
 }
