@@ -37,6 +37,7 @@ enum notice_kind {
 	NOTICE_MAY_BE_OLDER,	/* A peer's version has replaced a lost value (lost_value.h). */
 	NOTICE_RESENT,		/* A write may be from before a rollback (resent.h). */
 	NOTICE_JOURNAL_FULL,	/* The conflict journal is full, and has dropped values. */
+	NOTICE_DELETED_DROPPED, /* Deleted objects were dropped for lack of space. */
 	NOTICE_NO_ROOM,		/* A full resync does not fit on the disk. */
 	NOTICE_OWNER_LOST,	/* An object is kept without its owner (lost_owner.h). */
 	NOTICE_OWNERS_BACK,	/* The controller manager has to restart (recovery.h). */

@@ -45,6 +45,7 @@ static const char *const texts[NOTICE_KINDS] = {
 	[NOTICE_RESENT] = "sync: a resent write may undo a deletion; see `kedge conflicts list`",
 	[NOTICE_JOURNAL_FULL] =
 		"sync: the conflict journal is full; dropped values of its largest keys",
+	[NOTICE_DELETED_DROPPED] = "sync: dropping deleted objects early, for lack of space",
 	[NOTICE_MISMATCH] = "sync: a key differs at the peer because a database is damaged",
 };
 
@@ -85,6 +86,7 @@ static enum log_level level_of(enum notice_kind kind)
 	case NOTICE_OWNERS_BACK:
 	case NOTICE_RESENT:
 	case NOTICE_JOURNAL_FULL:
+	case NOTICE_DELETED_DROPPED:
 		return LOG_WARN;
 	case NOTICE_BAD_MESSAGE:
 	case NOTICE_MISMATCH:

@@ -145,6 +145,8 @@ static void forget(struct undeletion *run)
 
 /* --- restoring -------------------------------------------------------------------------------- */
 
+static void write_next(struct undeletion *run);
+
 static void on_written(void *context, enum err e)
 {
 	struct restoration *one = context;
@@ -157,19 +159,28 @@ static void on_written(void *context, enum err e)
 			   "%s", err_text(e));
 	else
 		reply_error(reply, e);
+	write_next(one->run);
 	end_one(one->run);
 }
 
-static void write_one(struct restoration *one)
+/* One write at a time, so that the engine's other jobs get their turns. */
+static void write_next(struct undeletion *run)
 {
-	const struct decision decision = {.key = one->entry.key,
-					  .seen = one->seen,
-					  .value = one->value,
-					  .is_automatic = true};
+	struct restoration *one;
 	enum err e;
 
-	one->run->pending++;
-	e = engine_decide(one->run->reply->inspect->config.engine, &decision, on_written, one);
+	while (run->written < run->count && run->plan[run->written].obstacle)
+		run->written++;
+	if (run->written == run->count || reply_failed(run->reply))
+		return;
+	one = &run->plan[run->written++];
+	run->pending++;
+	e = engine_decide(run->reply->inspect->config.engine,
+			  &(struct decision){.key = one->entry.key,
+					     .seen = one->seen,
+					     .value = one->value,
+					     .is_automatic = true},
+			  on_written, one);
 	if (e)
 		on_written(one, e);
 }
@@ -228,6 +239,26 @@ static void refuse_unknown(struct undeletion *run)
 		   "there is no such deleted object");
 }
 
+static const char *copy_text(struct workspace *work, const char *text)
+{
+	return text ? (const char *)WORKSPACE_JOIN(work, bytes_of_string(text)).data : NULL;
+}
+
+/* Preparing an object takes many times its size, so only the results stay. */
+static void prepare(struct undeletion *run, struct restoration *one)
+{
+	struct workspace lasting = run->work;
+
+	workspace_init(&run->work);
+	undelete_prepare(run, one);
+	one->value = WORKSPACE_JOIN(&lasting, one->value);
+	one->obstacle = copy_text(&lasting, one->obstacle);
+	one->note = copy_text(&lasting, one->note);
+	lasting.failed |= run->work.failed;
+	workspace_fini(&run->work);
+	run->work = lasting;
+}
+
 static void restore(struct undeletion *run)
 {
 	struct reply *reply = run->reply;
@@ -237,7 +268,7 @@ static void restore(struct undeletion *run)
 	if (run->key.size && !run->count)
 		refuse_unknown(run);
 	for (size_t i = 0; i < run->count && !reply_failed(reply); i++)
-		undelete_prepare(run, &run->plan[i]);
+		prepare(run, &run->plan[i]);
 	if (run->work.failed)
 		reply_fail(reply, "Restore fewer objects at once, with --namespace or --kind",
 			   "out of memory");
@@ -248,9 +279,7 @@ static void restore(struct undeletion *run)
 	if (reply->question.is_dry_run || reply_failed(reply))
 		return;
 	mark_node_ports(run);
-	for (size_t i = 0; i < run->count && !reply_failed(reply); i++)
-		if (!run->plan[i].obstacle)
-			write_one(&run->plan[i]);
+	write_next(run);
 }
 
 /* --- the command ------------------------------------------------------------------------------ */

@@ -31,12 +31,14 @@ struct undeletion {
 	struct bytes key; /* that the command names; or empty */
 	int64_t id, from; /* its --id and --from; or 0 */
 	bool is_changing;
-	int64_t began_ms; /* when the deletion of the named namespace or definition began */
+	struct lifecycle named;	       /* the object of that key */
+	int64_t began_ms;	       /* when its deletion began */
 	struct deleted_entry *entries; /* Only those of unfinished deletions have their values. */
 	size_t entry_count, entry_capacity;
 	struct restoration *plan;
 	size_t count, capacity;
 	bool is_bulk;	/* The user has not named each object. */
+	size_t written; /* The plan is done or skipped up to here. */
 	size_t pending; /* writes */
 };
 

@@ -5,6 +5,7 @@
 #include "sync/query/columns.h"
 #include "sync/undo/undelete_internal.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -284,19 +285,63 @@ static bool is_content(struct undeletion *run, const struct deleted_entry *entry
 	       (entry->at_ms >= run->began_ms && !(entry->is_own && container->is_with_namespace));
 }
 
+/* Such a claim is named TEMPLATE-SET-ORDINAL. */
+static bool is_claim_of(const struct lifecycle *set, struct bytes name)
+{
+	while (name.size && isdigit(name.data[name.size - 1]))
+		name.size--;
+	for (size_t i = 0; i < set->template_count; i++) {
+		size_t at = set->templates[i].size + 1;
+
+		if (name.size == at + set->name.size + 1 &&
+		    bytes_equal(bytes_of(name.data, at - 1), set->templates[i]) &&
+		    bytes_equal(bytes_of(name.data + at, set->name.size), set->name))
+			return true;
+	}
+	return false;
+}
+
+/* Without its data, the restored object's controller would start on an empty claim, or with a new
+ * password. */
+static bool is_dependent(struct undeletion *run, const struct deleted_entry *entry)
+{
+	const struct rules_key key = undelete_parts(run, entry->key);
+	const struct lifecycle *owner = &run->named;
+	struct deleted_entry whole = *entry;
+	struct lifecycle object = {0};
+	struct key_report report;
+	struct arena scratch;
+	bool is = false;
+
+	if ((owner->namespace.size && !bytes_equal(key.namespace, owner->namespace)) ||
+	    entry->at_ms < run->began_ms)
+		return false;
+	arena_init(&scratch, KEY_ARENA_BYTES);
+	if (!whole.value.size)
+		reply_error(run->reply,
+			    deleted_get_value(&run->reply->inspect->reader, &scratch, &whole));
+	reply_error(run->reply, lifecycle_read(whole.value, &scratch, &object));
+	for (size_t i = 0; i < object.owner_count; i++)
+		is |= bytes_equal(object.owners[i].uid, owner->uid);
+	is = (is || (object.is_claim && is_claim_of(owner, key.name))) &&
+	     reply_report(run->reply, entry->key, &scratch, &report) &&
+	     (!report.live || entry->value.size);
+	arena_fini(&scratch);
+	return is;
+}
+
 static void plan_contents(struct undeletion *run)
 {
 	const struct deleted_entry *container = &run->plan->entry;
 	struct bytes resource = undelete_parts(run, container->key).resource;
 	int64_t deleted_ms = time_of(container->value, "metadata.deletionTimestamp");
 
-	if (!slice_is(resource, "namespaces") && !slice_is(resource, DEFINITIONS))
-		return;
-	run->is_bulk = true;
+	run->is_bulk = slice_is(resource, "namespaces") || slice_is(resource, DEFINITIONS);
+	run->named = undelete_read(run, container->value);
 	run->began_ms = deleted_ms && deleted_ms <= container->at_ms
 				? deleted_ms
 				: container->at_ms - BACKLOG_MS;
-	plan_matching(run, is_content);
+	plan_matching(run, run->is_bulk ? is_content : is_dependent);
 }
 
 /* A claim needs its volume back if that still has its files: because of Retain, or because the site
@@ -375,7 +420,9 @@ void undelete_select(struct undeletion *run)
 	if (run->key.size && run->count)
 		plan_contents(run);
 	for (size_t i = 0, count = run->count; i < count && !reply_failed(run->reply); i++)
-		plan_volume_of(run, run->plan[i].entry.value);
+		if (slice_is(undelete_parts(run, run->plan[i].entry.key).resource,
+			     "persistentvolumeclaims"))
+			plan_volume_of(run, run->plan[i].entry.value);
 	if (run->count)
 		qsort(run->plan, run->count, sizeof(*run->plan), by_rank);
 }

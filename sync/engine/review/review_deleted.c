@@ -158,8 +158,10 @@ static enum err choose_drops(struct census *census, struct drop_job *job, int64_
 
 	if (!e)
 		e = deleted_scan(&engine->reader, count_entry, census);
-	if (!e && !census->e && census->bytes > share)
+	if (!e && !census->e && census->bytes > share) {
+		engine_notice(engine, NOTICE_DELETED_DROPPED, NULL, bytes_of(NULL, 0), "");
 		e = eviction_choose(census->items, census->count, (size_t)(share / 8 * 7));
+	}
 	drops = arena_calloc(census->arena, MIN(census->count, DROPS_MAX) + 1, sizeof(*drops));
 	if (e || census->e || !drops)
 		return e ? e : census->e ? census->e : fault(ERR_NOMEM, "the objects to drop");

@@ -94,6 +94,23 @@ def taken_name(site):
     require("the empty volume stays kept", is_kept(shop.get("persistentvolumes/empty")))
 
 
+def dependents(site):
+    """A StatefulSet returns with its claims and with what it owned, and with nothing else."""
+    _, shop = connect(site)
+    uid = shop.create("statefulsets/shop/db", spec={"volumeClaimTemplates": [{"metadata": {"name": "data"}}]})
+    shop.create("secrets/shop/db", {"ownerReferences": [owner("StatefulSet", "db", uid)]})
+    shop.create("secrets/shop/other")
+    for key in "statefulsets/shop/db", "secrets/shop/db", "secrets/shop/other":
+        shop.delete(key)
+    for claim in "data-db-0", "data-db-1", "data-dc-0":
+        bind(shop, claim, claim)
+        release(shop, claim, claim)
+    bind(shop, "reset", "data-db-1")
+    restored = [row["key"] for row in shop.server.ask("undelete", "statefulsets/shop/db")["restored"]]
+    require(f"the data comes first: {restored}",
+            restored == [CLAIM + "-db-0", "secrets/shop/db", "statefulsets/shop/db"])
+
+
 def deleted_twice(site):
     """A namespace that was created again, and deleted to make way, does not hide the one with the data."""
     _, shop = connect(site)
@@ -242,10 +259,23 @@ def bounded(site):
             in_sync(shop)
             compact()
     eventually("the entries take at most an eighth of the free space", lambda: 1 < len(shop.deleted()) <= 30)
+    require("the log says so", "for lack of space" in shop.server.log.read_text())
     require("the other entry stays", "secrets/shop/precious" in shop.deleted())
     for number in range(25):
         shop.store.put(f"/live/{number}", "x" * (1 << 20))
     eventually("a nearly full store keeps none", lambda: not shop.deleted())
+
+
+def many(site):
+    """The memory for restoring an object is free again before the next one."""
+    _, shop = connect(site)
+    value = '{"apiVersion":"v1","data":{"a":"b"},"kind":"ConfigMap","metadata":{"name":"c%d","namespace":"shop"}}'
+    prefix = shop.prefix + "configmaps/shop/"
+    for first in range(0, 8000, 100):
+        shop.store.call("kv/txn", success=[{"request_put": {"key": encode(f"{prefix}c{n}"), "value": encode(value % n)}}
+                                           for n in range(first, first + 100)])
+    shop.store.call("kv/deleterange", key=encode(prefix), range_end=encode(prefix + "d"))
+    require("all can be restored", len(shop.server.ask("undelete", "--all", "--dry-run")["restored"]) == 8000)
 
 
 def purge(site):
@@ -267,4 +297,4 @@ if __name__ == "__main__":
     sys.exit(run_all(globals(), sys.argv[2:] or [
         "namespace:site:own", "namespace:hub:own", "namespace:hub:etcd", "taken_name", "deleted_twice", "volumes",
         "withdrawn:own", "withdrawn:etcd", "owners_and_obstacles", "rules:own", "rules:etcd", "erasing", "bounded",
-        "purge"]))
+        "dependents", "many", "purge"]))
