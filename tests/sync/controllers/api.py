@@ -16,9 +16,10 @@ CLUSTER_SCOPED = {VOLUME, "Namespace", "CustomResourceDefinition"}
 METADATA_ONLY = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
 
 
-def path(kind, name=""):
+def path(kind, name="", namespace=NAMESPACE):
+    """Without a namespace, it is the path of a list of all namespaces."""
     root = "/apis/" + VERSIONS[kind] if kind in VERSIONS else "/api/v1"
-    scope = "" if kind in CLUSTER_SCOPED else "/namespaces/" + NAMESPACE
+    scope = "" if kind in CLUSTER_SCOPED or not namespace else "/namespaces/" + namespace
     return f"{root}{scope}/{kind.lower()}s/{name}".rstrip("/")
 
 
@@ -56,9 +57,9 @@ class Api:
     def get(self, kind, name):
         return self.request("GET", path(kind, name), tolerated=[404])
 
-    def list(self, kind):
+    def list(self, kind, namespace=NAMESPACE):
         accept = METADATA_ONLY if kind in ("Secret", "Pod") else "application/json"
-        return self.request("GET", path(kind), accept=accept)["items"] or []
+        return self.request("GET", path(kind, "", namespace), accept=accept)["items"] or []
 
     def create(self, kind, name, metadata=None, **fields):
         """Returns the UID. The object can exist already if the response to an earlier attempt was lost."""

@@ -46,6 +46,9 @@ class Cluster:
         for api in self.at_site, self.at_twin:
             eventually(f"the {api.name} serves Widgets", lambda: api.request("GET", path("Widget"), tolerated=[404]))
         self.restart_controllers()
+        self.populate()
+
+    def populate(self):
         for kind in Database, Database, Web, Batch, Custom:
             self.create(self.either_side(), kind)
         self.judge()

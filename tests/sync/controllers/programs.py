@@ -25,9 +25,9 @@ GO_ENVIRONMENT = {**os.environ, "GOGC": "200"}
 
 
 @functools.cache
-def build(script):
+def build(script, *arguments):
     """Runs a build script of tests/kube, and returns the lines of its output."""
-    done = subprocess.run([ROOT / "tests/kube" / script], stdout=subprocess.PIPE, text=True)
+    done = subprocess.run([ROOT / "tests/kube" / script, *arguments], stdout=subprocess.PIPE, text=True)
     if done.returncode == 77:
         raise Skipped(f"tests/kube/{script} cannot run here")
     done.check_returncode()
@@ -114,8 +114,10 @@ class TwinApiServer(Program):
 
 
 class ControllerManager(Program):
+    names = CONTROLLERS
+
     def start(self, api_server):
         self.spawn(kube_bin() + "/kube-controller-manager", "--kubeconfig", api_server.directory / "pki/admin.conf",
-                   "--controllers", ",".join(name + "-controller" for name in CONTROLLERS), "--leader-elect=false",
+                   "--controllers", ",".join(name + "-controller" for name in self.names), "--leader-elect=false",
                    "--secure-port=0", "--kube-api-qps=500", "--kube-api-burst=1000", "--pvclaimbinder-sync-period=2s",
                    "--flex-volume-plugin-dir", self.directory)

@@ -2,9 +2,10 @@
 """Stand-ins for a site's storage driver, kubelet and operator. They act on fresh lists, so they have no stale cache."""
 import time
 
-from api import CLAIM, NAMESPACE, VOLUME
+from api import CLAIM, NAMESPACE, VOLUME, path
 from applications import CLAIM_SPEC, FINALIZER, Expected
 from oracle import owners
+from volume_oracle import POLICY, is_kept, is_released
 
 
 def provision(api, application, objects):
@@ -51,13 +52,25 @@ def remove_surplus_claims(api, application, objects):
             api.delete(*key)
 
 
+def reclaim(api, volume):
+    """Frees a kept volume as kubectl would, and later deletes it as its driver would. kedge takes a Delete from the
+    field manager that has created the volume for a manifest that is applied again, and refuses it."""
+    metadata = volume["metadata"]
+    if is_kept(volume):
+        api.request("PATCH", path(VOLUME, metadata["name"]) + "?fieldManager=kubectl-patch",
+                    {"metadata": {"resourceVersion": metadata["resourceVersion"]}, "spec": {POLICY: "Delete"}},
+                    [404, 409])
+    elif volume["spec"][POLICY] == "Delete":
+        api.delete(VOLUME, metadata["name"])
+
+
 def finalize(api, objects):
     """Deletes released volumes, and lets terminating Widgets go."""
     for (kind, name), found in objects.items():
         metadata = found["metadata"]
         if "deletionTimestamp" not in metadata:
-            if kind == VOLUME and found["status"].get("phase") == "Released":
-                api.delete(kind, name)
+            if kind == VOLUME and is_released(found):
+                reclaim(api, found)
         elif FINALIZER in metadata.get("finalizers", []):
             api.patch(kind, name, [404, 409], metadata={
                 "resourceVersion": metadata["resourceVersion"],
