@@ -41,6 +41,8 @@ def contents(work: Path, kind: str) -> tuple[Files, dict[str, list[str]]]:
         return init, {"Entrypoint": ["catatonit", "-P"]}
     if kind == "coredns":
         return {"coredns": (work / "k3s/coredns").read_bytes()}, {"Entrypoint": ["/coredns"]}
+    if kind == "local-path":
+        return {"bin": None, "bin/local-path-provisioner": (work / "local-path").read_bytes()}, {}
     if kind == "etcd" or kind.startswith("kube-"):
         return {"bin": None, f"bin/{kind}": (work / ("etcd" if kind == "etcd" else "kube") / kind).read_bytes()}, {}
     if kind == "exits":
@@ -102,7 +104,8 @@ def main() -> None:
     parser.add_argument("work", type=Path)
     parser.add_argument("--push", metavar="URL")
     parser.add_argument("--login", metavar="USER:PASSWORD", default="")
-    parser.add_argument("images", nargs="+", metavar="NAME:TAG=box|no-shell|pause|exits|coredns|etcd|kube-NAME")
+    parser.add_argument("images", nargs="+",
+                        metavar="NAME:TAG=box|no-shell|pause|exits|coredns|local-path|etcd|kube-NAME")
     options = parser.parse_args()
     images = {name: build(options.work, name, kind) for name, kind in (item.split("=") for item in options.images)}
     if options.push:

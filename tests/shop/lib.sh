@@ -13,6 +13,8 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$here/network.sh"
 # shellcheck source=tests/shop/registry.sh
 . "$here/registry.sh"
+# shellcheck source=tests/shop/local_path.sh
+. "$here/local_path.sh"
 # shellcheck source=tests/shop/hub_view.sh
 . "$here/hub_view.sh"
 

@@ -53,6 +53,8 @@ prepare() {
 	[[ ${scenarios[*]} != *kubeadm-* ]] || prepare_kubeadm
 	K3S_BIN=${K3S_BIN:-$("$root/tests/kube/k3s/build.sh")}
 	built $? "k3s cannot be built here"
+	[[ ${scenarios[*]} != *undelete* ]] || prepare_local_path
+	built $? "the local-path provisioner cannot be built here"
 	KUBE_BIN=${KUBE_BIN:-$(set -o pipefail && "$root/tests/kube/build.sh" | sed -n 's/^KUBE_BIN=//p')}
 	built $? "Kubernetes cannot be built here"
 	ln -s "$base" "$work/base" && ln -s "$K3S_BIN" "$work/k3s" && ln -s "$KUBE_BIN" "$work/kube" &&
