@@ -187,8 +187,8 @@ static int64_t data_age_ms(struct undeletion *run, const struct deleted_entry *e
 	return MAX(entry->at_ms - time_of(value, "metadata.creationTimestamp"), 1);
 }
 
-/* A StatefulSet or a GitOps tool replaces what was deleted by an empty claim or namespace, which the
- * user then deletes too.  So the deletion with the oldest data is preferred to the latest one. */
+/* A StatefulSet or a GitOps tool replaces a claim or a namespace by an empty one, which the user
+ * then deletes too.  So the deletion with the oldest data is preferred to the latest one. */
 static int64_t merit(struct undeletion *run, const struct deleted_entry *entry)
 {
 	int64_t oldest_ms = 0;

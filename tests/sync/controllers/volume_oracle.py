@@ -27,7 +27,7 @@ def annotation(volume):
 
 
 def announced_expiry(volume):
-    return 0 if annotation(volume) in (None, "pending") else seconds(annotation(volume))
+    return seconds(annotation(volume)) if annotation(volume) else 0
 
 
 def is_kept(volume):
