@@ -13,7 +13,8 @@
 #include <sys/param.h>
 
 #define TURN_MS 2000
-#define SCAN_COST_SHARE 100	      /* Scans take at most a hundredth of the time. */
+#define SCAN_COST_SHARE 100	      /* Scans take about a hundredth of the time. */
+#define SCAN_PAUSE_MS_MAX 10000 /* On a busy machine, a scan only seems to be costly. */
 #define SAVE_MS (600 * MS_PER_SECOND) /* A crash prolongs the terms by at most this time. */
 #define SAVES_PER_TERM_MIN 8
 
@@ -229,7 +230,8 @@ static void scan_volumes(struct keeper_round *round, bool leads)
 	publish(round);
 	volume_pressure_judge(round, leads);
 	keeper->scan_due_ms =
-		round->now_ms + SCAN_COST_SHARE * (monotonic_ms(keeper) - round->now_ms);
+		round->now_ms +
+		MIN(SCAN_COST_SHARE * (monotonic_ms(keeper) - round->now_ms), SCAN_PAUSE_MS_MAX);
 }
 
 /* The release may have been refused because of a write that this round does not see yet.  The

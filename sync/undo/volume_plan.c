@@ -96,8 +96,9 @@ static struct volume_plan keep(struct keeper_round *round, const struct volume_v
 	int64_t until_s = 0;
 
 	record->marks = 0;
-	/* A user has replaced the time by a text that says nothing to kedge. */
-	if (text.size && !columns_read_time((const char *)text.data, &until_s) && !is_due)
+	/* A text that is no time, such as "forever", counts as a term without an end. */
+	if (text.size && !columns_read_time((const char *)text.data, &until_s) && !is_due &&
+	    !view->why_freed)
 		return plan;
 	if (!has_term(round, record) || (!text.size && view->is_refused)) {
 		record->began = (uint64_t)round->revision;

@@ -375,6 +375,7 @@ static void test_disk_pressure_frees_one_volume_at_a_time(void **state)
 	(void)state;
 	lose_claim(KEY("b"), VOLUME("b", "Delete"));
 	lose_claim(KEY("a"), VOLUME("a", "Delete"));
+	patch(KEY("b"), "metadata", "{\"annotations\":{\"" KEPT_UNTIL_ANNOTATION "\":\"later\"}}");
 	rig_put(&rig, "/k0s/minions/box", NODE("False"));
 	rig_put(&rig, "/k0s/minions/other", NODE("True"));
 	pass(HOUR_MS, 2);
