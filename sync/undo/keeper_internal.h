@@ -12,7 +12,8 @@ struct volume_pressure {   /* All times are monotonic. */
 	size_t freed_here; /* volumes on a full disk of this machine that wait for their deletion */
 	int64_t freed_here_ms;	/* when that number last changed */
 	int64_t quiet_until_ms; /* The reports of Kubernetes do not count before this time. */
-	json_t *waiting;	/* since when each claim has been unbound, by its UID; or NULL */
+	struct disk_probe *probe;
+	json_t *waiting; /* since when each claim has been unbound, by its UID; or NULL */
 };
 
 struct volume_keeper {
@@ -81,5 +82,6 @@ struct volume_plan volume_plan(struct keeper_round *round, const struct volume_v
 
 /* Sets why_freed in the views of the volumes that must make space. */
 void volume_pressure_judge(struct keeper_round *round, bool leads);
+void volume_pressure_fini(struct volume_pressure *pressure);
 
 #endif

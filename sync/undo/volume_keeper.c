@@ -358,7 +358,7 @@ void volume_keeper_free(struct volume_keeper *keeper)
 		return;
 	json_decref(keeper->refused);
 	json_decref(keeper->listed);
-	json_decref(keeper->pressure.waiting);
+	volume_pressure_fini(&keeper->pressure);
 	pthread_mutex_destroy(&keeper->lock);
 	free(keeper);
 }

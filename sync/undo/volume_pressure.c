@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* volume_pressure.c - chooses the kept volumes that are freed early, because they would otherwise
  * cause an outage.  It frees one at a time, the oldest first, and waits for the effect. */
+#include "shim/base/aside.h"
 #include "shim/base/disk_space.h"
 #include "shim/base/small_file.h"
 #include "sync/fleet/edit/stored.h"
@@ -15,6 +16,7 @@
 #include <unistd.h>
 
 #define FREE_SHARE 5 /* A fifth of a disk stays free. */
+#define PROBE_MS 1000
 /* This is also the time for which a kubelet goes on reporting a pressure that has ended. */
 #define PATIENCE_MS (300 * MS_PER_SECOND)
 
@@ -82,21 +84,51 @@ static bool is_this_machine(const char *name, const json_t *node)
 			object_json_text(node, "status.nodeInfo.bootID"));
 }
 
+struct disk_probe {
+	struct aside *aside;
+	bool hangs; /* The fields below then belong to its thread. */
+	char path[PATH_MAX];
+	bool is_surely_here, is_short;
+};
+
 /* The server may not enter a provisioner's directory, but can ask for that directory's disk. */
-static bool is_disk_short(const char *volume_path, bool is_surely_here)
+static void probe_disk(void *context)
 {
-	char path[PATH_MAX], *slash;
+	struct disk_probe *probe = context;
 	struct disk_space disk;
 
-	text_set(path, sizeof(path), volume_path);
-	while (access(path, F_OK)) {
-		slash = strrchr(path, '/');
-		if (errno != EACCES || !is_surely_here || !slash || slash == path)
-			return false;
+	probe->is_short = false;
+	while (access(probe->path, F_OK)) {
+		char *slash = strrchr(probe->path, '/');
+
+		if (errno != EACCES || !probe->is_surely_here || !slash || slash == probe->path)
+			return;
 		*slash = 0;
 	}
-	disk = disk_space_of(path);
-	return disk.free_bytes < disk.size_bytes / FREE_SHARE;
+	disk = disk_space_of(probe->path);
+	probe->is_short = disk.free_bytes < disk.size_bytes / FREE_SHARE;
+}
+
+/* A volume may be on a mount that hangs, which must not stop the keeper. */
+static bool is_disk_short(struct volume_pressure *pressure, const char *path, bool is_surely_here)
+{
+	struct disk_probe *probe = pressure->probe ? pressure->probe : calloc(1, sizeof(*probe));
+
+	pressure->probe = probe;
+	if (!probe || (!probe->aside && aside_new(probe_disk, probe, &probe->aside)) ||
+	    (probe->hangs && !aside_is_done(probe->aside)))
+		return false;
+	TEXT_SET(probe->path, path);
+	probe->is_surely_here = is_surely_here;
+	probe->hangs = !aside_run(probe->aside, PROBE_MS);
+	return !probe->hangs && probe->is_short;
+}
+
+void volume_pressure_fini(struct volume_pressure *pressure)
+{
+	json_decref(pressure->waiting);
+	if (pressure->probe && (!pressure->probe->aside || aside_free(pressure->probe->aside)))
+		free(pressure->probe);
 }
 
 static bool is_on_short_disk(struct keeper_round *round, const struct volume_view *view,
@@ -110,7 +142,8 @@ static bool is_on_short_disk(struct keeper_round *round, const struct volume_vie
 		return false;
 	node = name ? read_node(round, view->registry, name) : NULL;
 	is_here = !name || is_this_machine(name, node);
-	is_short = (is_here || !node) && is_disk_short(path_of(volume), is_here);
+	is_short = (is_here || !node) &&
+		   is_disk_short(&round->keeper->pressure, path_of(volume), is_here);
 	json_decref(node);
 	return is_short;
 }

@@ -2,12 +2,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """volumes.py KEDGE [SCENARIO...] : sites and pairs keep released volumes, whatever arrives from the twin."""
 import base64
+import ctypes
 import json
+import os
+import shutil
+import signal
 import subprocess
 import sys
 
 from objects import LONG_AGO, Side, bind, connect, disconnect, in_sync, is_kept, policy, release  # isort: skip
-from checks import eventually, require
+from checks import Skipped, eventually, require
 from machines import becomes_healthy, encode, in_namespaces, run_all, single, status
 
 VOLUME = "persistentvolumes/v"
@@ -159,7 +163,44 @@ def full_disk(site, where):
     require("the log has the cause", "less than 20% of its disk is free" in a.log.read_text())
 
 
+@in_namespaces
+def shared_disk(site):
+    """A kept volume has filled the server's own disk to the last byte that clients may use."""
+    disk = site.directory / "shop"
+    disk.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=200m,mode=700", "none", disk], check=True)
+    _, shop = connect(site)
+    bind(shop, "v", "data", hostPath={"path": str(disk)})
+    release(shop, "v", "data")
+    shop.server.process.send_signal(signal.SIGSTOP)
+    filler = disk / "filler"
+    filler.write_bytes(bytes(shutil.disk_usage(disk).free - (1 << 20)))
+    shop.server.process.send_signal(signal.SIGCONT)
+    shop.shows(VOLUME, lambda volume: policy(volume) == "Delete")
+    filler.unlink()
+
+
+@in_namespaces
+def hung_disk(site):
+    """A volume on a mount that never answers stops neither the other volumes nor a shutdown."""
+    if not os.access("/dev/fuse", os.W_OK):
+        raise Skipped("FUSE is not available")
+    mount = site.directory / "hung"
+    mount.mkdir()
+    with open("/dev/fuse", "r+b", buffering=0) as device:
+        options = f"fd={device.fileno()},rootmode=40000,user_id=0,group_id=0".encode()
+        if ctypes.CDLL(None).mount(b"none", bytes(mount), b"fuse", 0, options):
+            raise Skipped("FUSE is not available")
+        _, shop = connect(site)
+        bind(shop, "v", "data", hostPath={"path": str(mount / "v")})
+        release(shop, "v", "data")
+        eventually("the keeper has looked at it", lambda: status(shop.server)["kept-volumes"])
+        bind(shop, "w", "other")
+        release(shop, "w", "other")
+        shop.server.stop()
+
+
 if __name__ == "__main__":
     sys.exit(run_all(globals(), sys.argv[2:] or [
         "from_twin:own", "from_twin:etcd", "lost_retain:before", "lost_retain:after", "plain_pair", "restored",
-        "like_etcd", "cleared", "full_disk:leader", "full_disk:follower"]))
+        "like_etcd", "cleared", "full_disk:leader", "full_disk:follower", "shared_disk", "hung_disk"]))
