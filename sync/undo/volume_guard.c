@@ -54,7 +54,7 @@ static enum err check_put(struct volume_keeper *keeper, struct apply *apply, con
 	if (volume_is_kept(&before))
 		return before.is_terminating ? ERR_OK : ERR_VOLUME_KEPT;
 	/* Whatever is refused here, the keeper must be able to rewrite. */
-	if (!config->term_ms_max || !volume_can_be_kept(&before, stored) ||
+	if (!config->term_ms_max || before.is_retained || !volume_can_be_kept(&before, stored) ||
 	    !stored_open(work, stored, &object))
 		return ERR_OK;
 	return refuse_release(keeper, put->key);

@@ -168,6 +168,15 @@ static bool changes_nothing(const struct volume_view *view, const struct volume_
 	return !memcmp(&plan->record, &view->record, sizeof(plan->record));
 }
 
+/* Only freeing a volume lets Kubernetes delete its data. */
+static bool is_harmless(struct keeper_round *round, struct bytes value)
+{
+	struct lifecycle volume;
+
+	return lifecycle_read(value, &round->work.arena, &volume) || !volume.is_released ||
+	       !slice_is(volume.reclaim_policy, "Delete") || volume_is_freed(&volume);
+}
+
 static void tend(struct keeper_round *round, const struct volume_view *view)
 {
 	struct volume_keeper *keeper = round->keeper;
@@ -177,6 +186,7 @@ static void tend(struct keeper_round *round, const struct volume_view *view)
 	if (round->work.failed || atomic_load(&keeper->ticker.is_stopping) ||
 	    changes_nothing(view, &write.plan))
 		return;
+	assert(is_harmless(round, write.plan.value));
 	keeper->has_work = true;
 	if (store_run(keeper->store, &op) || !write.plan.event)
 		return;

@@ -157,12 +157,17 @@ struct volume_plan volume_plan(struct keeper_round *round, const struct volume_v
 	const struct volume_plan nothing = {
 		.record = {.binding = view->record.binding, .marks = view->record.marks}};
 	struct workspace *work = &round->work;
-	bool is_due = view->is_refused || (view->record.marks & VOLUME_DUE), has_claim;
+	/* A user may have set Retain since the refusal. */
+	bool is_due =
+		(view->is_refused && !volume->is_retained) || (view->record.marks & VOLUME_DUE);
 	bool is_ours = is_due || volume_is_kept(volume);
 	struct lifecycle claim;
+	struct stored_object object;
 	struct bytes claim_value;
+	bool has_claim;
 
-	if (!view->revision || !volume_can_be_kept(volume, view->value))
+	if (!view->revision || !volume_can_be_kept(volume, view->value) ||
+	    !stored_open(work, view->value, &object))
 		return (struct volume_plan){0};
 	claim_value = keeper_read(round, view->registry,
 				  workspace_format(work, "/persistentvolumeclaims/%.*s/%.*s",

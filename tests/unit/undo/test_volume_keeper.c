@@ -310,6 +310,16 @@ static void test_some_volumes_are_released_at_once(void **state)
 	assert_true(has(KEY("d"), POLICY, "Retain") && !is_kept(KEY("d")));
 }
 
+static void test_a_retain_after_the_refusal_never_expires(void **state)
+{
+	(void)state;
+	rig_put(&rig, KEY("a"), VOLUME("a", "Delete"));
+	assert_int_equal(release(KEY("a")), ERR_VOLUME_NOT_KEPT_YET);
+	rig_put(&rig, KEY("a"), VOLUME("a", "Retain"));
+	pass(30 * DAY_MS, 2);
+	assert_true(has(KEY("a"), POLICY, "Retain") && !is_kept(KEY("a")));
+}
+
 static void test_the_claim_of_a_scaled_down_pod_is_not_ephemeral(void **state)
 {
 	(void)state;
@@ -398,6 +408,7 @@ int main(void)
 		TEST(test_only_a_change_of_the_policy_alone_frees_a_volume),
 		TEST(test_an_uninstallation_may_delete_its_volume),
 		TEST(test_some_volumes_are_released_at_once),
+		TEST(test_a_retain_after_the_refusal_never_expires),
 		TEST(test_the_claim_of_a_scaled_down_pod_is_not_ephemeral),
 		TEST(test_a_claim_that_names_its_kept_volume_gets_it_back),
 		TEST(test_a_volume_whose_claim_returns_is_no_longer_kept),
