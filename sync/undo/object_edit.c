@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-enum { FIELD_STATUS = 3, STATUS_PHASE = 1 };
+enum { FIELD_STATUS = 3, STATUS_PHASE = 1, SPEC_POLICY = 5 };
 
 struct bytes object_edit_text(struct workspace *work, struct bytes value, const char *path,
 			      uint32_t number, const char *text)
@@ -22,6 +22,12 @@ struct bytes object_edit_text(struct workspace *work, struct bytes value, const 
 	else if (text)
 		field = workspace_format(work, "\"%s\":\"%s\"", dot + 1, text);
 	return stored_path_set(work, object.value, path, field);
+}
+
+struct bytes object_edit_policy(struct workspace *work, struct bytes value, const char *policy)
+{
+	return object_edit_text(work, value, "spec.persistentVolumeReclaimPolicy", SPEC_POLICY,
+				policy);
 }
 
 struct bytes object_edit_annotation(struct workspace *work, struct bytes value, const char *name,

@@ -14,6 +14,8 @@
  * field's parent must exist.  The text must need no escaping in JSON.  NULL removes the field. */
 struct bytes object_edit_text(struct workspace *work, struct bytes value, const char *path,
 			      uint32_t number, const char *text);
+/* Sets the reclaim policy of a volume. */
+struct bytes object_edit_policy(struct workspace *work, struct bytes value, const char *policy);
 /* An empty text removes the annotation. */
 struct bytes object_edit_annotation(struct workspace *work, struct bytes value, const char *name,
 				    const char *text);

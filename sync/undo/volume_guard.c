@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* volume_guard.c - the keeper's checks of client writes. */
 #include "shim/base/slice.h"
-#include "sync/fleet/edit/stored.h"
 #include "sync/undo/keeper_internal.h"
+#include "sync/undo/object_edit.h"
 
 #define CLAIM_KEYS "/persistentvolumeclaims/"
 #define REFUSED_MAX 4096 /* Beyond that, a volume is kept after the controller's next attempt. */
@@ -30,13 +30,23 @@ static enum err refuse_release(struct volume_keeper *keeper, struct bytes key)
 	return ERR_VOLUME_NOT_KEPT_YET;
 }
 
+/* A refusal that the keeper cannot end would be permanent. */
+static bool can_retain(struct workspace *work, const struct lifecycle *volume, struct bytes value)
+{
+	struct lifecycle rewritten;
+
+	return volume_can_be_kept(volume, value) &&
+	       !lifecycle_read(object_edit_policy(work, value, "Retain"), &work->arena,
+			       &rewritten) &&
+	       rewritten.is_retained;
+}
+
 static enum err check_put(struct volume_keeper *keeper, struct apply *apply, const struct kv *put,
 			  struct workspace *work)
 {
 	const struct volume_keeper_config *config = &keeper->config;
 	struct lifecycle before, after;
 	struct volume_record record;
-	struct stored_object object;
 	struct bytes stored;
 	enum err e = read_stored(apply, put->key, &work->arena, &stored, &before);
 
@@ -53,9 +63,7 @@ static enum err check_put(struct volume_keeper *keeper, struct apply *apply, con
 		return e;
 	if (volume_is_kept(&before))
 		return before.is_terminating ? ERR_OK : ERR_VOLUME_KEPT;
-	/* Whatever is refused here, the keeper must be able to rewrite. */
-	if (!config->term_ms_max || before.is_retained || !volume_can_be_kept(&before, stored) ||
-	    !stored_open(work, stored, &object))
+	if (!config->term_ms_max || before.is_retained || !can_retain(work, &before, stored))
 		return ERR_OK;
 	return refuse_release(keeper, put->key);
 }

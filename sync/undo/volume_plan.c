@@ -14,20 +14,14 @@
 #define TERM_MS_DEFAULT (168 * TERM_MS_MIN)
 #define UNTIL_SLACK_S 60 /* by which the annotation may be wrong */
 
-enum { SPEC_POLICY = 5, REFERENCE_UID = 4 };
-
-static struct bytes with_policy(struct workspace *work, struct bytes value, const char *policy)
-{
-	return object_edit_text(work, value, "spec.persistentVolumeReclaimPolicy", SPEC_POLICY,
-				policy);
-}
+enum { REFERENCE_UID = 4 };
 
 static struct volume_plan end_keeping(struct workspace *work, const struct volume_view *view,
 				      const char *policy, const char *event)
 {
 	struct bytes value = object_edit_annotation(work, view->value, KEPT_UNTIL_ANNOTATION, "");
 
-	return (struct volume_plan){with_policy(work, value, policy), .event = event};
+	return (struct volume_plan){object_edit_policy(work, value, policy), .event = event};
 }
 
 static const char *own_policy(const struct volume_view *view)
@@ -109,10 +103,10 @@ static struct volume_plan keep(struct keeper_round *round, const struct volume_v
 	}
 	record->until_s = (uint64_t)MAX(until_s, 0);
 	if (is_due) {
-		announce(round, with_policy(&round->work, view->value, "Retain"), &plan);
+		announce(round, object_edit_policy(&round->work, view->value, "Retain"), &plan);
 	} else if (!left_ms(round, record) || view->why_freed) {
 		return (struct volume_plan){
-			with_policy(&round->work, view->value, "Delete"),
+			object_edit_policy(&round->work, view->value, "Delete"),
 			.event = "freed a kept volume, and Kubernetes will delete its data"};
 	} else if (!is_announced(round, record)) {
 		announce(round, view->value, &plan);

@@ -87,6 +87,7 @@ struct census {
 	struct engine *engine;
 	struct arena *arena;
 	struct bytes site_rules;
+	int64_t wall_ms;
 	int64_t expired_ms; /* Entries from before this time have expired. */
 	struct deleted_entry *entries;
 	struct eviction_item *items;
@@ -165,7 +166,7 @@ static enum err choose_drops(struct census *census, struct drop_job *job, int64_
 	drops = arena_calloc(census->arena, MIN(census->count, DROPS_MAX) + 1, sizeof(*drops));
 	if (e || census->e || !drops)
 		return e ? e : census->e ? census->e : fault(ERR_NOMEM, "the objects to drop");
-	review->oldest_ms = ledger_wall_ms(&engine->config.ledger);
+	review->oldest_ms = census->wall_ms;
 	for (size_t i = 0; i < census->count; i++) {
 		if (census->items[i].is_dropped && job->count < DROPS_MAX) {
 			drops[job->count++] = census->entries[i];
@@ -222,10 +223,11 @@ bool review_deleted(struct engine *engine)
 	struct deleted_review *review = &engine->review.deleted;
 	struct deleted_usage *usage = &engine->stamper->deleted;
 	int64_t term_ms = engine->config.ledger.keep_deleted_ms, bytes = atomic_load(&usage->bytes);
-	int64_t wall_ms = ledger_wall_ms(&engine->config.ledger);
+	int64_t wall_ms = term_ms ? ledger_wall_ms(&engine->config.ledger) : 0;
 	uint64_t scope_changes = atomic_load(&engine->stamper->scope_changes);
 	bool expires = may_expire(engine, wall_ms) && bytes;
-	struct census census = {engine, .expired_ms = expires ? wall_ms - term_ms : 0};
+	struct census census = {engine, .wall_ms = wall_ms,
+				.expired_ms = expires ? wall_ms - term_ms : 0};
 	struct drop_job *job;
 	enum err e;
 
