@@ -282,7 +282,7 @@ enum err store_start(struct store *store)
 		store->config.consent.before_commit && store_moved(store) && !store->newest_row;
 
 	if (store->guard.record && !is_lost)
-		users_copy_update(store->data_dir, store->writer->batch.conn);
+		users_copy_check(store->data_dir, store->writer->batch.conn);
 	return writer_start(store->writer);
 }
 

@@ -78,7 +78,7 @@ static bool write_copy(const char *data_dir, const char *path, struct bytes reco
 	return ok;
 }
 
-void users_copy_update(const char *data_dir, struct conn *conn)
+static void update(const char *data_dir, struct conn *conn, bool has_changed)
 {
 	sqlite3_stmt *stmt = conn_stmt(conn, STMT_STATE_GET);
 	struct bytes record = {0};
@@ -95,7 +95,7 @@ void users_copy_update(const char *data_dir, struct conn *conn)
 		record.size = (size_t)sqlite3_column_bytes(stmt, 0);
 		ok = record.data;
 	}
-	if (!ok || !write_copy(data_dir, path, record)) {
+	if (ok ? !write_copy(data_dir, path, record) : has_changed) {
 		log_warn("cannot update the copy of the users; the next start tries again",
 			 LOG_STRING("file", path), LOG_STRING("error", strerror(errno)));
 		/* An empty file still shows that there may be users. */
@@ -103,4 +103,14 @@ void users_copy_update(const char *data_dir, struct conn *conn)
 			unlink(path);
 	}
 	sqlite3_reset(stmt);
+}
+
+void users_copy_update(const char *data_dir, struct conn *conn)
+{
+	update(data_dir, conn, true);
+}
+
+void users_copy_check(const char *data_dir, struct conn *conn)
+{
+	update(data_dir, conn, false);
 }

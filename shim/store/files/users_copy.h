@@ -22,5 +22,8 @@ bool users_copy_read(const char *data_dir, struct buffer *record);
 enum err users_copy_restore(const char *data_dir, struct conn *conn, bool *ret_is_valid);
 /* Writes the copy if it differs.  After a failure, which is logged, there is no valid copy. */
 void users_copy_update(const char *data_dir, struct conn *conn);
+/* The same at a start, when the copy has every acknowledged change.  If the database cannot be
+ * read, the copy stays as it is, because a repair will need it. */
+void users_copy_check(const char *data_dir, struct conn *conn);
 
 #endif

@@ -347,6 +347,23 @@ static void test_an_outdated_copy_of_the_users_never_stays_valid(void **state)
 	}
 }
 
+static void test_a_start_on_unreadable_records_keeps_the_copy_of_the_users(void **state)
+{
+	struct buffer copy = BUFFER_INIT(KIB);
+	struct conn conn = {0};
+
+	(void)state;
+	failing_new_directory();
+	rig_copy_file(source.dir, ".", "kedge.db");
+	assert_int_equal(conn_open(&conn, "kedge.db", CONN_WRITE, true), ERR_OK);
+	users_copy_check(".", &conn);
+	assert_int_equal(conn_exec(&conn, "DROP TABLE state"), ERR_OK);
+	users_copy_check(".", &conn);
+	conn_close(&conn);
+	assert_true(users_copy_read(".", &copy));
+	buffer_fini(&copy);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -364,6 +381,7 @@ int main(void)
 			test_a_repair_refuses_the_database_of_a_newer_release_or_another_program),
 		failing_test(test_a_repair_needs_a_database_and_a_successful_hand_over),
 		failing_test(test_an_outdated_copy_of_the_users_never_stays_valid),
+		failing_test(test_a_start_on_unreadable_records_keeps_the_copy_of_the_users),
 	};
 
 	return cmocka_run_group_tests(tests, source_setup, source_teardown);
