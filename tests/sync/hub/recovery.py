@@ -55,14 +55,19 @@ def start(*members):
 
 
 def destroy(member, *texts, whole_page=True):
-    """Overwrites every occurrence of the texts in the database of a stopped server."""
+    """Overwrites every occurrence of the texts in the database of a stopped server.
+
+    A text in capitals marks rows. Its copy in a deleted object stays, because that page has the sync records too."""
     path = member.directory / "kedge.db"
     content = path.read_bytes()
     with open(path, "r+b") as file:
         for text in texts:
             require(f"the database contains {text}", text.encode() in content)
             for found in re.finditer(text.encode(), content):
-                file.seek(found.start() // PAGE_BYTES * PAGE_BYTES if whole_page else found.start())
+                page = found.start() // PAGE_BYTES * PAGE_BYTES
+                if text.isupper() and b"deleted:\0" in content[page:page + PAGE_BYTES]:
+                    continue
+                file.seek(page if whole_page else found.start())
                 file.write(b"#" * (PAGE_BYTES if whole_page else len(text)))
 
 
