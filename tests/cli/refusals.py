@@ -102,6 +102,10 @@ COMMANDS = {
         ("shop", "conflicts resolve configmaps/shop/edited --take nobody"),
         ("shop", "conflicts restore {conflict} --dry-run"),
         ("shop", "conflicts restore 999999"),
+        ("shop", "undelete configmaps/shop/gone --dry-run"),
+        ("shop", "undelete configmaps/shop/gone --forget --dry-run"),
+        ("shop", "undelete configmaps/shop/unknown"),
+        ("hub", "undelete configmaps/shop/gone --site shop --dry-run"),
         ("shop", "repair"),
         ("shop", "snapshot restore garbage"),
         ("shop", "auth reset-root-password"),
@@ -222,8 +226,12 @@ def config_map(name, value):
 
 
 def syncing(site):
-    """The site has a conflict, an entry in its journal, and a pending change."""
+    """The site has a conflict, an entry in its journal, a pending change, and a deleted object."""
     hub, shop = hub_and_site(site)
+    shop.put(PREFIX + "gone", config_map("gone", "old").replace(" ", ""))  # as kube-apiserver writes JSON
+    soon("the hub has the object", lambda: values(hub, TWIN + PREFIX))
+    shop.etcdctl("del", PREFIX + "gone")
+    soon("the hub has its deletion", lambda: not values(hub, TWIN + PREFIX))
     for name in "edited", "deleted":
         shop.put(PREFIX + name, config_map(name, "old"))
     soon("the site syncs", lambda: len(values(hub, TWIN + PREFIX)) == 2)
