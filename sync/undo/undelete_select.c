@@ -370,8 +370,8 @@ static void plan_volume_of(struct undeletion *run, struct bytes value)
 
 /* --- the plan --------------------------------------------------------------------------------- */
 
-/* Each object comes before whatever would create it anew: a ServiceAccount before its namespace,
- * and data before a StatefulSet or an operator. */
+/* The order of a restore.  An object must exist before a controller would create a new one in its
+ * place, so ServiceAccounts precede their namespace, and claims precede their StatefulSet. */
 static size_t rank_of(const struct restoration *one)
 {
 	static const char *const first[] = {

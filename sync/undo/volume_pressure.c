@@ -17,7 +17,8 @@
 
 #define FREE_SHARE 5 /* A fifth of a disk stays free. */
 #define PROBE_MS 1000
-/* This is also the time for which a kubelet goes on reporting a pressure that has ended. */
+/* How long a claim may stay unbound, and the pause between two freed volumes.  By default, a
+ * kubelet still reports DiskPressure for this long after the disk has space again. */
 #define PATIENCE_MS (300 * MS_PER_SECOND)
 
 static json_t *read_json(struct keeper_round *round, struct bytes key)

@@ -214,7 +214,8 @@ static bool may_expire(struct engine *engine, int64_t wall_ms)
 	else if (wall_ms - now_ms - review->offset_ms > term_ms / CLOCK_JUMP_SHARE)
 		review->expiry_due_ms = now_ms + term_ms;
 	review->offset_ms = wall_ms - now_ms;
-	review->oldest_ms = MIN(review->oldest_ms, wall_ms); /* The clock may have been set back. */
+	/* If the wall clock has moved backward, a new entry can be older than the known oldest. */
+	review->oldest_ms = MIN(review->oldest_ms, wall_ms);
 	return now_ms >= review->expiry_due_ms && review->oldest_ms < wall_ms - term_ms;
 }
 
