@@ -7,7 +7,7 @@
 
 # Names that appear only in text output, or only in the reports that hubs exchange.
 not-in-output:
-  shim/app/doctor/report_send.c: [alert, do, findings, places, repeat-s, says, severity, subject]
+  deploy/machine/doctor/report_send.c: [alert, do, findings, places, repeat-s, says, severity, subject]
   shim/app/pair/paired_report.c: [other-member]
   shim/app/serve/status_report.c: [more-problems]
   sync/hub/etcd/hub_peers.c: [advertise, rules, shares-pauses]
@@ -25,7 +25,7 @@ outputs:
 
   kedge status:
     sources: [shim/app/serve/answers.c, shim/app/serve/status_report.c, shim/output/problems.c,
-              shim/app/pair/paired_report.c, sync/host/held_summary.c, shim/app/client/hub_client.c,
+              shim/app/pair/paired_report.c, sync/host/held_summary.c, sync/twin/client/hub_client.c,
               sync/host/rule_warnings.c, sync/host/site_status.c, sync/hub/etcd/hub_peers.c, sync/inspect/reply.c,
               sync/service/conflicts.c, sync/service/pod_access.c, sync/service/status.c, sync/hub/fleet_rows.c]
     tables:
@@ -363,7 +363,7 @@ outputs:
         omitted: The number of findings that did not fit, if there are any
 
   kedge doctor --send:
-    sources: [shim/app/doctor/report_send.c]
+    sources: [deploy/machine/doctor/report_send.c]
     tables:
       doctor-send:
         result: >-
@@ -372,7 +372,7 @@ outputs:
         because: Why the call failed
 
   kedge setup:
-    sources: [shim/app/setup/setup.c]
+    sources: [deploy/machine/setup/setup.c]
     tables:
       setup:
         dry-run: True if the changes were only planned
@@ -382,7 +382,7 @@ outputs:
         token: The token for the other machine of a pair, until that machine has connected
 
   kedge upgrade:
-    sources: [shim/app/upgrade/upgrade.c]
+    sources: [deploy/machine/upgrade/upgrade.c]
     tables:
       upgrade:
         allowed: True if the machine allows upgrades from the hub

@@ -6,7 +6,7 @@ VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 PROTO := $(wildcard api/proto/*.proto)
 GEN_C := $(PROTO:%.proto=$(GEN)/%.pb-c.c)
 # $(call product,c) lists the product's files with that ending.
-product = $(sort $(shell find api shim sync -name '*.$(1)'))
+product = $(sort $(shell find api shim sync deploy/machine -name '*.$(1)'))
 SRC := $(filter-out shim/app/main.c,$(call product,c))
 OBJ := $(SRC:%.c=$(OUT)/%.o) $(GEN_C:$(GEN)/%.c=$(OUT)/%.o)
 
@@ -46,18 +46,18 @@ $(GEN)/build_id.h: FORCE
 $(OUT)/shim/metrics/version.o: $(GEN)/build_id.h
 
 # Text files that are embedded in the program.
-TEXTS := $(GEN)/sync/object/fields.inc $(GEN)/sync/kube/site.inc $(GEN)/sync/fleet/records/placement.inc
-TEXTS += $(GEN)/sync/query/health_rules.inc $(GEN)/sync/kube/upgrade.inc
+TEXTS := $(GEN)/sync/core/object/fields.inc $(GEN)/sync/kube/site.inc $(GEN)/sync/fleet/records/placement.inc
+TEXTS += $(GEN)/sync/twin/query/health_rules.inc $(GEN)/sync/kube/upgrade.inc
 $(GEN)/sync/kube/upgrade.inc: sync/kube/upgrade.json
-$(GEN)/sync/query/health_rules.inc: sync/query/health_rules.json
+$(GEN)/sync/twin/query/health_rules.inc: sync/twin/query/health_rules.json
 $(GEN)/sync/fleet/records/placement.inc: sync/fleet/records/placement.json
-$(GEN)/sync/object/fields.inc: sync/object/fields.txt
+$(GEN)/sync/core/object/fields.inc: sync/core/object/fields.txt
 $(GEN)/sync/kube/site.inc: sync/kube/site.json
 $(TEXTS): | have-dependencies
 	@mkdir -p $(@D)
 	@xxd -i < $< > $@
-$(OUT)/sync/query/health_rules.o: $(GEN)/sync/query/health_rules.inc
-$(OUT)/sync/object/fields.o: $(GEN)/sync/object/fields.inc
+$(OUT)/sync/twin/query/health_rules.o: $(GEN)/sync/twin/query/health_rules.inc
+$(OUT)/sync/core/object/fields.o: $(GEN)/sync/core/object/fields.inc
 $(OUT)/sync/kube/upgrade_definition.o: $(GEN)/sync/kube/upgrade.inc
 $(OUT)/sync/kube/site_definition.o: $(GEN)/sync/kube/site.inc
 $(OUT)/sync/fleet/records/placement_definition.o: $(GEN)/sync/fleet/records/placement.inc

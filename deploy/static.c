@@ -10,7 +10,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* "files" and "dns" are built in.  shim/app/machine/accounts.h finds the users of other sources. */
+/* "files" and "dns" are built in.  deploy/machine/system/accounts.h finds the users of other
+ * sources. */
 static void use_built_in_name_services(void)
 {
 	static const char *const databases[] = {

@@ -21,9 +21,9 @@ DISK_OBJ := $(patsubst %.c,$(OUT)/%.o,$(filter-out $(DISK_MAIN:%=tests/faults/di
 SLOWDISK := $(OUT)/tests/faults/disk/slow/slowdisk
 # The simulated disk.  It replaces the SQLite VFS and the file functions of libc in programs that link it.
 SIM_DISK := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/disk*.c))
-# The simulator has its own build of the ledger and the engine, in which the mistakes of sync/ledger/mistakes.h exist.
+# The simulator has its own build of the ledger and the engine, in which the mistakes of sync/core/ledger/mistakes.h exist.
 SIM := $(OUT)/tests/sim/sim
-SIM_ENGINE := $(patsubst %.c,$(OUT)/mistakes/%.o,$(filter sync/ledger/% sync/engine/%,$(SRC)))
+SIM_ENGINE := $(patsubst %.c,$(OUT)/mistakes/%.o,$(filter sync/core/ledger/% sync/core/engine/%,$(SRC)))
 SIM_OBJ := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/*.c))
 # The mirror is built against a simulated etcd.
 SIM_MIRROR := $(patsubst %.c,$(OUT)/etcd/%.o,$(filter-out sync/mirror/mirrors.c,$(wildcard sync/mirror/*.c)))
@@ -36,7 +36,7 @@ SIM_OBJ += $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/pair/*.c))
 # The fleet simulator has its own build of the controller, in which the mistakes of sync/fleet/mistakes.h exist.
 FLEET_SIM := $(OUT)/tests/sim/fleet/sim
 FLEET_SIM_OBJ := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/fleet/*.c) tests/sim/quiet.c) \
-	$(patsubst %.c,$(OUT)/fleet/%.o,$(filter-out %/placement_definition.c,$(wildcard sync/fleet/*.c sync/fleet/*/*.c)))
+	$(patsubst %.c,$(OUT)/fleet/%.o,$(filter-out %/placement_definition.c sync/fleet/service/%,$(wildcard sync/fleet/*.c sync/fleet/*/*.c)))
 FUZZERS := $(patsubst %.c,$(OUT)/%,$(wildcard tests/fuzz/fuzz_*.c))
 
 .PHONY: unit-programs test-programs

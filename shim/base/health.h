@@ -56,8 +56,8 @@ struct health {
 	struct bytes version;	     /* of kedge, for people */
 	struct bytes problems;	     /* number 22: the text of a problem_list */
 	struct bytes service_ranges; /* number 23: see sync/kube/service_ranges.h */
-	struct bytes hub_manages;    /* number 24: see sync/rules/hub_limit.h */
-	bool refuses_growth;	     /* number 26: from a hub; see sync/engine/peer/reserve.h */
+	struct bytes hub_manages;    /* number 24: see sync/core/rules/hub_limit.h */
+	bool refuses_growth; /* number 26: from a hub; see sync/core/engine/peer/reserve.h */
 #define HEALTH_FIELD(number, name, help) int64_t name;
 	HEALTH_FIGURES(HEALTH_FIELD)
 #undef HEALTH_FIELD

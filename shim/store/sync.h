@@ -101,7 +101,7 @@ struct stamp_row {
 	bool tombstone;
 	struct bytes value;
 	int64_t revision; /* main revision being written */
-	/* The write repeats one of the other box of a pair (sync/ledger/divergence_write.h);
+	/* The write repeats one of the other box of a pair (sync/core/ledger/divergence_write.h);
 	 * else NULL.  Where it would change nothing there is no meta, and it is not written. */
 	const struct divergence_write_change *repeats;
 };

@@ -24,16 +24,16 @@
  * Time: now_s is Unix time; a clock before ENROL_CLOCK_MIN_S is wrong, and nothing is issued by it.
  * Errors: in problem[] cause and mend.  MALFORMED: what was asked for is wrong; MEMBER_NOT_FOUND,
  * PEER_URL_EXISTS: no such site, there is one; STORAGE, DAMAGED, NOMEM: faults.
- * Limits: sync/limits.h, ENROL_*. */
+ * Limits: sync/core/limits.h, ENROL_*. */
 #ifndef SYNC_ENROL_HUB_H
 #define SYNC_ENROL_HUB_H
 
 #include "shim/base/buffer.h"
 #include "shim/base/err.h"
-#include "sync/causal/dot.h"
+#include "sync/core/causal/dot.h"
+#include "sync/core/rules/rules.h"
 #include "sync/enrol/address_list.h"
 #include "sync/enrol/batch.h"
-#include "sync/rules/rules.h"
 
 /* 2026-01-01: before this program was.  A clock that says so was not set. */
 #define ENROL_CLOCK_MIN_S INT64_C(1767225600)

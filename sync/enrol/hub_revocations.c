@@ -8,10 +8,10 @@
  * the bytes that it has. */
 #include "sync/enrol/hub_internal.h"
 
+#include "sync/core/wire.h"
 #include "sync/enrol/problem.h"
 #include "sync/enrol/recovery.h"
 #include "sync/enrol/text.h"
-#include "sync/wire.h"
 
 #include <endian.h>
 #include <openssl/rand.h>

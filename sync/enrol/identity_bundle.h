@@ -13,8 +13,8 @@
 
 #include "shim/base/buffer.h"
 #include "shim/base/err.h"
+#include "sync/core/wire.h"
 #include "sync/enrol/name.h"
-#include "sync/wire.h"
 
 /* Fits the list of 10,000 sites, and the records of their machines. */
 #define IDENTITY_BUNDLE_BYTES_MAX (64 * 1024 * 1024)

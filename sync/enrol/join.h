@@ -18,7 +18,7 @@
  * Ownership: enrol_self_open() .. enrol_self_close(); what is given out is copied.
  * Threads: any; calls that write wait for the disk, the others do not.
  * Errors: in problem[] cause and mend.
- * Limits: sync/limits.h, ENROL_*. */
+ * Limits: sync/core/limits.h, ENROL_*. */
 #ifndef SYNC_ENROL_JOIN_H
 #define SYNC_ENROL_JOIN_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/key.h"
 
-#include "sync/wire.h"
+#include "sync/core/wire.h"
 
 #include <openssl/pem.h>
 #include <openssl/rand.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/key_claim.h"
 
+#include "sync/core/wire.h"
 #include "sync/enrol/file.h"
 #include "sync/enrol/site_keys.h"
 #include "sync/enrol/text.h"
-#include "sync/wire.h"
 
 #define PREFIX_BYTES 8
 #define DAY_S INT64_C(86400)

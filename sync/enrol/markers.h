@@ -9,8 +9,8 @@
 #ifndef SYNC_ENROL_MARKERS_H
 #define SYNC_ENROL_MARKERS_H
 
+#include "sync/core/rules/site_secrets.h"
 #include "sync/enrol/token.h"
-#include "sync/rules/site_secrets.h"
 
 /* The site first joined with a release after 0.3.0, and has the defaults of RULES_ROLE_SITE. */
 #define MARKER_DEFAULTS "box._defaults"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/enrol/message.h"
 
+#include "sync/core/message/table.h"
 #include "sync/enrol/key.h"
 #include "sync/enrol/text.h"
-#include "sync/message/table.h"
 
 #include <assert.h>
 

@@ -9,7 +9,7 @@
 
 #include "shim/base/bytes.h"
 #include "shim/base/problem.h"
-#include "sync/limits.h"
+#include "sync/core/limits.h"
 
 #define ENROL_PROBLEM_BYTES PROBLEM_BYTES
 

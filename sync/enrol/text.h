@@ -7,7 +7,7 @@
 #define SYNC_ENROL_TEXT_H
 
 #include "shim/base/buffer.h"
-#include "sync/rules/rules.h"
+#include "sync/core/rules/rules.h"
 
 #define TIME_TEXT_BYTES 32
 

@@ -7,7 +7,7 @@
  * private half of an Ed25519 key, of which the hub keeps the public half.
  *
  * Pure values, no ownership.  Errors: MALFORMED and a text for people; NOMEM (a fault).
- * Limits: sync/limits.h, ENROL_*. */
+ * Limits: sync/core/limits.h, ENROL_*. */
 #ifndef SYNC_ENROL_TOKEN_H
 #define SYNC_ENROL_TOKEN_H
 

@@ -10,10 +10,10 @@
 #ifndef SYNC_FLEET_CONTROLLER_H
 #define SYNC_FLEET_CONTROLLER_H
 
+#include "sync/core/rules/rules.h"
 #include "sync/fleet/layout.h"
 #include "sync/fleet/records/window.h"
 #include "sync/fleet/store.h"
-#include "sync/rules/rules.h"
 
 #define FLEET_QUIET_MS 10000
 

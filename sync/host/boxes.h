@@ -10,7 +10,7 @@
 #ifndef SYNC_HOST_BOXES_H
 #define SYNC_HOST_BOXES_H
 
-#include "sync/engine/engine.h"
+#include "sync/core/engine/engine.h"
 #include "sync/link/link.h"
 
 struct sync_site;

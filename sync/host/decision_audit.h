@@ -3,7 +3,7 @@
 #ifndef SYNC_HOST_DECISION_AUDIT_H
 #define SYNC_HOST_DECISION_AUDIT_H
 
-#include "sync/message/held.h"
+#include "sync/core/message/held.h"
 
 /* This is engine_host.hub_decided; the context is a struct sync_site. */
 void decision_audit(void *context, const struct held_decision *decision);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* events.h - Kubernetes Events on objects that two sides wrote apart, where --sync-events is on.
  *
- * Each side writes its own, for its own clients; they never travel (sync/rules).  They are kept for
- * an hour, by a lease.  Bounded: EVENTS_WAITING_MAX conflicts wait, EVENTS_PER_SECOND are told;
- * what is beyond is counted, and `kedge conflicts list` has all.
+ * Each side writes its own, for its own clients; they never travel (sync/core/rules).  They are
+ * kept for an hour, by a lease.  Bounded: EVENTS_WAITING_MAX conflicts wait, EVENTS_PER_SECOND are
+ * told; what is beyond is counted, and `kedge conflicts list` has all.
  *
  * Threads: the loop's. */
 #ifndef SYNC_HOST_EVENTS_H

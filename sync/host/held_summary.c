@@ -3,7 +3,7 @@
 
 #include "shim/base/clock.h"
 #include "shim/base/slice.h"
-#include "sync/engine/decision/site_holds.h"
+#include "sync/core/engine/decision/site_holds.h"
 
 #include <time.h>
 

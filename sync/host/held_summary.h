@@ -7,7 +7,7 @@
 #define SYNC_HOST_HELD_SUMMARY_H
 
 #include "shim/output/out.h"
-#include "sync/engine/engine.h"
+#include "sync/core/engine/engine.h"
 
 struct held_summary {
 	int64_t count;

@@ -3,7 +3,7 @@
 #ifndef SYNC_HOST_NOTICE_H
 #define SYNC_HOST_NOTICE_H
 
-#include "sync/engine/engine.h"
+#include "sync/core/engine/engine.h"
 
 /* peer: its name, or "". */
 void notice_log(const struct notice *notice, const char *site, const char *peer);

@@ -2,7 +2,7 @@
 #include "sync/host/object_write.h"
 
 #include "shim/base/list.h"
-#include "sync/limits.h"
+#include "sync/core/limits.h"
 
 #include <assert.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/host/own_ranges.h"
 
-#include "sync/engine/key_report.h"
+#include "sync/core/engine/key_report.h"
 #include "sync/fleet/edit/stored.h"
 
 #define CIDR_KEYS "/registry/servicecidrs/"

@@ -5,7 +5,7 @@
 #ifndef SYNC_HOST_OWN_RANGES_H
 #define SYNC_HOST_OWN_RANGES_H
 
-#include "sync/engine/engine.h"
+#include "sync/core/engine/engine.h"
 #include "sync/kube/service_ranges.h"
 
 /* The ranges are unknown if a ServiceCIDR is unreadable, or if there is none, as before Kubernetes

@@ -3,8 +3,8 @@
 
 #include "shim/base/log.h"
 #include "shim/base/replace_file.h"
+#include "sync/core/ledger/identity.h"
 #include "sync/host/internal.h"
-#include "sync/ledger/identity.h"
 
 #include <assert.h>
 #include <dirent.h>

@@ -3,7 +3,7 @@
 
 #include "shim/base/log.h"
 #include "shim/base/slice.h"
-#include "sync/engine/key_report.h"
+#include "sync/core/engine/key_report.h"
 #include "sync/enrol/markers.h"
 #include "sync/host/internal.h"
 

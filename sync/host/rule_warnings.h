@@ -6,8 +6,8 @@
 #define SYNC_HOST_RULE_WARNINGS_H
 
 #include "shim/output/out.h"
+#include "sync/core/rules/warnings.h"
 #include "sync/host/daemon.h"
-#include "sync/rules/warnings.h"
 
 void rule_warnings_visit(struct sync_daemon *daemon, rules_warning_fn *fn, void *context);
 void rule_warnings_log(struct sync_daemon *daemon);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* site_links.c - the connections of a site to its peers, from link up to link down. */
 #include "shim/base/log.h"
-#include "sync/access/channel.h"
 #include "sync/host/dates.h"
 #include "sync/host/peer_history.h"
 #include "sync/host/site.h"
+#include "sync/twin/access/channel.h"
 
 #include <stdlib.h>
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/host/site_status.h"
 
-#include "sync/engine/key_report.h"
-#include "sync/engine/peer/twin_state.h"
-#include "sync/engine/review/review_twin.h"
+#include "sync/core/engine/key_report.h"
+#include "sync/core/engine/peer/twin_state.h"
+#include "sync/core/engine/review/review_twin.h"
 #include "sync/host/held_summary.h"
 #include "sync/host/internal.h"
 #include "sync/host/peer_history.h"

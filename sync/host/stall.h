@@ -9,7 +9,7 @@
 #ifndef SYNC_HOST_STALL_H
 #define SYNC_HOST_STALL_H
 
-#include "sync/engine/peer/progress.h"
+#include "sync/core/engine/peer/progress.h"
 
 #define STALL_MS 60000
 
@@ -17,7 +17,7 @@ enum stall_cause {
 	STALL_NONE,
 	STALL_HANDSHAKE,
 	STALL_STORE_FULL,
-	STALL_HUB_RESERVE, /* sync/engine/peer/reserve.h; reported without delay */
+	STALL_HUB_RESERVE, /* sync/core/engine/peer/reserve.h; reported without delay */
 	STALL_STORE_DENIES,
 	STALL_STORE_REFUSES,
 	STALL_STORE_WAITS,

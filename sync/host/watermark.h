@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* watermark.h - the small file beside the database that outlives a restore of it, and what tells
- * one database file from its copy.  What stands in it is sync/ledger/identity.h's.
+ * one database file from its copy.  What stands in it is sync/core/ledger/identity.h's.
  *
  *   DATA_DIR/sync/witness            of a site
  *   DATA_DIR/sync/witness.NAME       on a hub: of the engine that keeps site NAME's twin

@@ -3,8 +3,8 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
+#include "sync/core/object/object_json.h"
 #include "sync/hub/hub.h"
-#include "sync/object/object_json.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/hub/fleet_rows.h"
 
+#include "sync/core/object/object_json.h"
 #include "sync/host/peer_history.h"
 #include "sync/host/site_status.h"
 #include "sync/hub/etcd/hub_peers.h"
 #include "sync/hub/etcd/state.h"
 #include "sync/hub/site_problems.h"
-#include "sync/object/object_json.h"
 
 void fleet_rows_complete(void *context, json_t *row)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* namespace_preview.h - `kedge site set --dry-run`: counts the objects of a twin that a list of
- * namespaces excludes.  The hub would delete those that replicate (sync/engine/resync/cover.h).
+ * namespaces excludes.  The hub would delete those that replicate
+ * (sync/core/engine/resync/cover.h).
  *
  * Threads: the daemon's loop.  An etcd is read on a pool thread. */
 #ifndef SYNC_HUB_NAMESPACE_PREVIEW_H

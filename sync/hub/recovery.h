@@ -5,7 +5,7 @@
 #ifndef SYNC_HUB_RECOVERY_H
 #define SYNC_HUB_RECOVERY_H
 
-#include "sync/engine/engine.h"
+#include "sync/core/engine/engine.h"
 #include "sync/enrol/recovery.h"
 #include "sync/host/daemon.h"
 

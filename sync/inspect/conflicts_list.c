@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* conflicts_list.c - which keys have siblings, which are held, which siblings were closed: from the
  * records, so that it costs what it shows.  A later page also reads the earlier journal entries. */
-#include "sync/engine/gate/ignore.h"
+#include "sync/core/engine/gate/ignore.h"
 #include "sync/inspect/internal.h"
 
+#include "sync/core/ledger/mismatch_record.h"
+#include "sync/core/ledger/siblings.h"
 #include "sync/inspect/journal_repeats.h"
 #include "sync/inspect/pending_at_site.h"
-#include "sync/ledger/mismatch_record.h"
-#include "sync/ledger/siblings.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -284,7 +284,7 @@ static void tell_state(struct reply *reply, const struct key_report *report,
 	out_end(out);
 }
 
-/* Of one that does not travel a pair may have something (sync/ledger/divergence_write.h). */
+/* Of one that does not travel a pair may have something (sync/core/ledger/divergence_write.h). */
 static bool tell_closed_alone(struct reply *reply)
 {
 	struct bytes key = reply_key(reply, reply->question.subject);

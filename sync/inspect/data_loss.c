@@ -2,8 +2,8 @@
 #include "sync/inspect/data_loss.h"
 
 #include "shim/base/slice.h"
-#include "sync/codec/lifecycle.h"
-#include "sync/engine/gate/gate.h"
+#include "sync/core/codec/lifecycle.h"
+#include "sync/core/engine/gate/gate.h"
 
 #include <sys/param.h>
 

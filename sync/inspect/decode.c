@@ -6,10 +6,10 @@
 #include "shim/base/slice.h"
 #include "shim/base/utf8.h"
 #include "shim/output/out.h"
-#include "sync/codec/cbor.h"
-#include "sync/limits.h"
-#include "sync/object/object_display.h"
-#include "sync/object/object_json.h"
+#include "sync/core/codec/cbor.h"
+#include "sync/core/limits.h"
+#include "sync/core/object/object_display.h"
+#include "sync/core/object/object_json.h"
 
 #include <stdlib.h>
 #include <string.h>

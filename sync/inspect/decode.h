@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* decode.h - what a column holds, as a tree that people can read.
  *
- * The decoder of sync/object reads the value, so fields have the names that `kedge get` prints.
- * Binary data is shown as text if it is text, and otherwise in base64.
+ * The decoder of sync/core/object reads the value, so fields have the names that `kedge get`
+ * prints.  Binary data is shown as text if it is text, and otherwise in base64.
  *
  * Ownership: results are the caller's (json_decref).  Pure; any thread.
  * Errors: NULL, no memory.
@@ -12,7 +12,7 @@
 #define SYNC_INSPECT_DECODE_H
 
 #include "shim/base/buffer.h"
-#include "sync/codec/object.h"
+#include "sync/core/codec/object.h"
 
 #include <jansson.h>
 

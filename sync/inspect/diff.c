@@ -4,9 +4,9 @@
  * there: what was written here since the peer acknowledged something last; the log has it, also
  * while there is no link.  here: what has come and waits.  What the peer has written and could not
  * tell is not known, and the answer says so. */
-#include "sync/engine/gate/ignore.h"
-#include "sync/engine/pass.h"
-#include "sync/engine/peer/peer_lag.h"
+#include "sync/core/engine/gate/ignore.h"
+#include "sync/core/engine/pass.h"
+#include "sync/core/engine/peer/peer_lag.h"
 #include "sync/inspect/internal.h"
 
 struct comparing {

@@ -2,9 +2,9 @@
 #include "sync/inspect/edit.h"
 
 #include "shim/base/slice.h"
-#include "sync/codec/scalar.h"
-#include "sync/codec/template_generation.h"
-#include "sync/merge/choice.h"
+#include "sync/core/codec/scalar.h"
+#include "sync/core/codec/template_generation.h"
+#include "sync/core/merge/choice.h"
 
 #include <stdlib.h>
 

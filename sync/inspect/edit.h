@@ -3,7 +3,7 @@
 #ifndef SYNC_INSPECT_EDIT_H
 #define SYNC_INSPECT_EDIT_H
 
-#include "sync/engine/key_report.h"
+#include "sync/core/engine/key_report.h"
 
 /* As an apiserver does it: where the new value is the same object with another spec, it gets the
  * next generation, so that controllers see the change. */

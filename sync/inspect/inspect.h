@@ -10,12 +10,12 @@
  * before it is freed, so that no decision is under way.
  * Threads: the engine's; each has a store_reader of its own.
  * Errors: are in the answer, with what mends them; a fault is logged where it arose.
- * Limits: INSPECT_* in sync/limits.h; a list that is cut says from where to go on. */
+ * Limits: INSPECT_* in sync/core/limits.h; a list that is cut says from where to go on. */
 #ifndef SYNC_INSPECT_INSPECT_H
 #define SYNC_INSPECT_INSPECT_H
 
-#include "sync/engine/apply/decide.h"
-#include "sync/engine/engine.h"
+#include "sync/core/engine/apply/decide.h"
+#include "sync/core/engine/engine.h"
 #include "sync/inspect/question.h"
 
 struct inspect;

@@ -4,13 +4,13 @@
 #define SYNC_INSPECT_INTERNAL_H
 
 #include "shim/base/plain.h"
-#include "sync/engine/apply/decide.h"
-#include "sync/engine/key_report.h"
+#include "sync/core/engine/apply/decide.h"
+#include "sync/core/engine/key_report.h"
+#include "sync/core/ledger/journal.h"
+#include "sync/core/merge/choice.h"
 #include "sync/inspect/advice.h"
 #include "sync/inspect/decode.h"
 #include "sync/inspect/inspect.h"
-#include "sync/ledger/journal.h"
-#include "sync/merge/choice.h"
 
 struct inspect {
 	struct inspect_config config;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/inspect/journal_repeats.h"
 
+#include "sync/core/reconcile/digest.h"
 #include "sync/inspect/internal.h"
-#include "sync/reconcile/digest.h"
 
 #include <assert.h>
 

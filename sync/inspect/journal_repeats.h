@@ -11,7 +11,7 @@
 #define SYNC_INSPECT_JOURNAL_REPEATS_H
 
 #include "shim/base/table.h"
-#include "sync/ledger/journal.h"
+#include "sync/core/ledger/journal.h"
 
 struct reply;
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* objects.c - two versions of one object beside each other, field by field. */
+#include "sync/core/ledger/mismatch_record.h"
 #include "sync/inspect/internal.h"
-#include "sync/ledger/mismatch_record.h"
 
 /* What apiservers keep account with; but a deletion, and another object, are news. */
 static bool is_account(const struct column_id *id)

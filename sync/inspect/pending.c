@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pending.c - what was merged and is not shown, until somebody lets it through or refuses it. */
 #include "shim/base/grow.h"
-#include "sync/engine/gate/ignore.h"
-#include "sync/engine/gate/rejection.h"
-#include "sync/engine/gate/release.h"
-#include "sync/engine/gate/verdict.h"
+#include "sync/core/engine/gate/ignore.h"
+#include "sync/core/engine/gate/rejection.h"
+#include "sync/core/engine/gate/release.h"
+#include "sync/core/engine/gate/verdict.h"
+#include "sync/core/ledger/former_owners.h"
+#include "sync/core/ledger/mismatch_record.h"
+#include "sync/core/ledger/unsendable.h"
+#include "sync/core/rules/site_secrets.h"
 #include "sync/inspect/internal.h"
 #include "sync/inspect/pending_at_site.h"
-#include "sync/ledger/former_owners.h"
-#include "sync/ledger/mismatch_record.h"
-#include "sync/ledger/unsendable.h"
-#include "sync/rules/site_secrets.h"
 
 static bool look_at_held(struct reply *reply, struct key_report *ret_report)
 {

@@ -3,8 +3,8 @@
 
 #include "shim/base/grow.h"
 #include "shim/base/plural.h"
-#include "sync/engine/decision/site_holds.h"
-#include "sync/ledger/breaker.h"
+#include "sync/core/engine/decision/site_holds.h"
+#include "sync/core/ledger/breaker.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reply.c - what all commands share: names of keys and sites, errors, and sending the reply. */
 #include "shim/base/slice.h"
+#include "sync/core/ledger/divergence_write.h"
+#include "sync/core/rules/kind.h"
 #include "sync/inspect/internal.h"
 #include "sync/inspect/rules_verbs.h"
-#include "sync/ledger/divergence_write.h"
-#include "sync/rules/kind.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -3,9 +3,9 @@
 
 #include "shim/base/log.h"
 #include "shim/base/slice.h"
-#include "sync/rules/gates.h"
-#include "sync/rules/kind.h"
-#include "sync/rules/warnings.h"
+#include "sync/core/rules/gates.h"
+#include "sync/core/rules/kind.h"
+#include "sync/core/rules/warnings.h"
 
 #include <inttypes.h>
 

@@ -6,7 +6,7 @@
 #define SYNC_INSPECT_RULES_VERBS_H
 
 #include "shim/output/out.h"
-#include "sync/rules/rules.h"
+#include "sync/core/rules/rules.h"
 
 /* resource/namespace/name, with nodes and services by the names that people know, or a whole key,
  * which begins with a slash: in the arena or the text itself.  false: no memory. */

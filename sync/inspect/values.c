@@ -2,7 +2,7 @@
 /* values.c - values of columns beside each other. */
 #include "shim/base/plural.h"
 #include "shim/base/slice.h"
-#include "sync/codec/peek.h"
+#include "sync/core/codec/peek.h"
 #include "sync/inspect/internal.h"
 
 struct object_type type_of_column(const struct state *state, const struct column_id *id)

@@ -7,8 +7,8 @@
  *   overruled    ... and another site's value is shown in some field
  *
  * Where the peer does not tell of its gates, the answer says that they may hold it. */
-#include "sync/engine/gate/gated.h"
-#include "sync/engine/peer/peer_lag.h"
+#include "sync/core/engine/gate/gated.h"
+#include "sync/core/engine/peer/peer_lag.h"
 #include "sync/inspect/internal.h"
 
 /* The first field in which this site's value is not the one that is shown. */

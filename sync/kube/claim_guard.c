@@ -2,8 +2,8 @@
 #include "sync/kube/claim_guard.h"
 
 #include "shim/base/slice.h"
-#include "sync/codec/lifecycle.h"
-#include "sync/limits.h"
+#include "sync/core/codec/lifecycle.h"
+#include "sync/core/limits.h"
 
 #define CLAIMS "/persistentvolumeclaims/"
 #define ORDINAL_DIGITS_MAX 10 /* An ordinal has 32 bits. */

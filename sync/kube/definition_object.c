@@ -2,7 +2,7 @@
 #include "sync/kube/definition_object.h"
 
 #include "shim/base/slice.h"
-#include "sync/reconcile/digest.h"
+#include "sync/core/reconcile/digest.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/kube/event.h"
 
-#include "sync/reconcile/digest.h"
+#include "sync/core/reconcile/digest.h"
 
 #include <stdio.h>
 

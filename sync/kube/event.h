@@ -8,7 +8,7 @@
 
 #include "sync/kube/object.h"
 
-/* Names begin with it; sync/rules keeps such Events where they are written. */
+/* Names begin with it; sync/core/rules keeps such Events where they are written. */
 #define EVENT_NAME_PREFIX "kedge-conflict."
 #define EVENT_NAME_BYTES (sizeof(EVENT_NAME_PREFIX) + 16)
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/kube/object.h"
 
-#include "sync/object/document.h"
+#include "sync/core/object/document.h"
 
 #include <stdio.h>
 #include <time.h>

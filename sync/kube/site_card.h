@@ -10,17 +10,17 @@
  *	     partialTwin, serviceRanges, hubManages, hubAddresses, kedgeVersion;
  *	     the conditions Ready and Healthy
  *
- * A hub writes both; they never travel (sync/rules).  docs/reference/site-resource.md tells people
- * of them.
+ * A hub writes both; they never travel (sync/core/rules).  docs/reference/site-resource.md tells
+ * people of them.
  * Pure; errors as in object.h. */
 #ifndef SYNC_KUBE_SITE_CARD_H
 #define SYNC_KUBE_SITE_CARD_H
 
 #include "shim/base/health.h"
 #include "shim/base/problem_list.h"
+#include "sync/core/rules/hub_limit.h"
 #include "sync/kube/object.h"
 #include "sync/kube/service_ranges.h"
-#include "sync/rules/hub_limit.h"
 
 /* Below the registry. */
 #define SITE_CARDS "kedge.dev/sites/"
@@ -73,7 +73,7 @@ struct site_card {
 	const char *namespaces;	   /* that the hub replicates now; NULL or "": all */
 	uint32_t namespaces_sum;   /* to compare with a card whose text is gone */
 	int64_t root_ms;	   /* when the sites last compared; 0: did not */
-	bool is_partial;	   /* sync/engine/peer/twin_state.h */
+	bool is_partial;	   /* sync/core/engine/peer/twin_state.h */
 	bool root_is_equal;
 	char root[CARD_ROOT_BYTES];
 	struct service_ranges service_ranges;

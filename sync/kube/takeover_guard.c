@@ -6,9 +6,9 @@
 #include "shim/base/repeats.h"
 #include "shim/base/slice.h"
 #include "shim/store/deferred_loss.h"
-#include "sync/codec/classify.h"
-#include "sync/limits.h"
-#include "sync/rules/rules.h"
+#include "sync/core/codec/classify.h"
+#include "sync/core/limits.h"
+#include "sync/core/rules/rules.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/link/backoff.h"
 
-#include "sync/limits.h"
+#include "sync/core/limits.h"
 
 #define ELAPSED_SHARE 4 /* a wait prolongs a pause or an outage by at most a quarter */
 #define REFUSED_MS_MAX 300000

@@ -4,7 +4,7 @@
 #include "api/reader.h"
 #include "api/writer.h"
 #include "shim/base/utf8.h"
-#include "sync/wire.h"
+#include "sync/core/wire.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -12,7 +12,7 @@
 
 #include "shim/base/buffer.h"
 #include "shim/base/err.h"
-#include "sync/limits.h"
+#include "sync/core/limits.h"
 
 #define FRAME_OVERHEAD_BYTES 32 /* what stands around a piece, or around a whole message */
 #define FRAME_WHY_BYTES 128

@@ -3,7 +3,7 @@
 
 #include "shim/base/clock.h"
 #include "shim/base/log.h"
-#include "sync/limits.h"
+#include "sync/core/limits.h"
 #include "sync/link/abseil_log.h"
 
 #include <assert.h>

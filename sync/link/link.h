@@ -17,7 +17,7 @@
  * links.  gRPC's own threads are inside.
  * Errors: links_new() and links_start() say cause and mend in problem[]; of a link that breaks,
  * `down` tells why; of a hub that cannot be reached, `state` does.  Both in plain words.
- * Limits: sync/limits.h, LINK_*; messages of MESSAGE_BYTES_MAX.
+ * Limits: sync/core/limits.h, LINK_*; messages of MESSAGE_BYTES_MAX.
  *
  * Nothing of gRPC runs, and no thread, before links_new(). */
 #ifndef SYNC_LINK_LINK_H
@@ -28,7 +28,7 @@
 #include "shim/base/problem.h"
 #include "shim/net/loop.h"
 #include "shim/net/tcp.h"
-#include "sync/limits.h"
+#include "sync/core/limits.h"
 
 #define LINK_SERVER_NAME "kedge-hub" /* DNS name (SAN) in every certificate that listens */
 #define LINK_PROTOCOL 1 /* of frames; grows when an older site would misunderstand them */

@@ -4,7 +4,7 @@
 #include "shim/base/crc32c.h"
 #include "shim/base/list.h"
 #include "shim/base/table.h"
-#include "sync/limits.h"
+#include "sync/core/limits.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include "sync/mirror/audit.h"
 
 #include "shim/store/sync.h"
-#include "sync/ledger/row_meta.h"
+#include "sync/core/ledger/row_meta.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -9,8 +9,8 @@
 #include "shim/base/buffer.h"
 #include "shim/base/list.h"
 #include "shim/base/table.h"
+#include "sync/core/limits.h"
 #include "sync/etcd/txn.h"
-#include "sync/limits.h"
 #include "sync/mirror/mirror.h"
 #include "sync/mirror/reference.h"
 

@@ -3,8 +3,8 @@
 
 #include "shim/base/buffer.h"
 #include "shim/base/slice.h"
-#include "sync/limits.h"
-#include "sync/wire.h"
+#include "sync/core/limits.h"
+#include "sync/core/wire.h"
 
 #include <assert.h>
 #include <inttypes.h>

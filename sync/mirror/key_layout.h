@@ -4,7 +4,7 @@
  *   /sites/NAME/registry/...    the values, as apiservers read and write them
  *   /sites.sync/NAME/head       the newest commit: its number, a nonce of 16 hex digits, its hub
  *   /sites.sync/NAME/k/KEY      the sync state of a key (struct key_record); KEY begins with "/"
- *   /sites.sync/NAME/r/RECORD   the engine's records (sync/ledger/records.h)
+ *   /sites.sync/NAME/r/RECORD   the engine's records (sync/core/ledger/records.h)
  *   /sites.sync/NAME/v1KEY      a copy of a value that is too long for the key's record
  *                  .../v2KEY    a second slot, so that a new copy never overwrites the valid one
  *   /sites.sync/NAME/g/KEY      a gap: a hub has deleted the object, but not written its successor
@@ -19,7 +19,7 @@
 
 #include "shim/base/arena.h"
 #include "shim/base/err.h"
-#include "sync/limits.h"
+#include "sync/core/limits.h"
 
 #define LAYOUT_VALUES "/sites/"
 #define LAYOUT_STATES "/sites.sync/"
@@ -69,7 +69,7 @@ struct key_record {
 	/* The etcd revision of the value.  0: the value was written together with this record. */
 	int64_t mod_revision;
 	bool live;
-	struct bytes meta; /* sync/ledger/row_meta.h */
+	struct bytes meta; /* sync/core/ledger/row_meta.h */
 	struct bytes value;
 	bool is_separate;      /* the value is too long for the record; `value` decodes as empty */
 	enum layout_part copy; /* the slot that holds such a value; 0: there is no copy */

@@ -4,7 +4,7 @@
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
 #include "shim/store/scratch.h"
-#include "sync/ledger/identity.h"
+#include "sync/core/ledger/identity.h"
 #include "sync/mirror/pieces.h"
 
 #include <assert.h>

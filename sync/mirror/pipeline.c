@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pipeline.c - sends the parts of a group to etcd concurrently, because each sequential transaction
- * would take several milliseconds.  Each part is consistent by itself (sync/engine/window/parts.h).
+ * would take several milliseconds.  Each part is consistent by itself
+ * (sync/core/engine/window/parts.h).
  *
  * First the head is replaced by one with the number of the whole group, so that no revision is
  * reused if this hub stops halfway.  Then the parts are sent.  Each part compares that head without
@@ -13,7 +14,7 @@
 #include "sync/mirror/commit.h"
 
 #include "shim/store/sync.h"
-#include "sync/ledger/records.h"
+#include "sync/core/ledger/records.h"
 
 #include <assert.h>
 #include <stdlib.h>

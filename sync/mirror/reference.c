@@ -3,7 +3,7 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/slice.h"
-#include "sync/reconcile/digest.h"
+#include "sync/core/reconcile/digest.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -13,12 +13,12 @@
 #ifndef SYNC_SERVICE_INTERNAL_H
 #define SYNC_SERVICE_INTERNAL_H
 
-#include "sync/access/settings.h"
-#include "sync/access/token_files.h"
-#include "sync/access/usage.h"
 #include "sync/hub/etcd/etcd_usage.h"
 #include "sync/hub/hub.h"
 #include "sync/service/service.h"
+#include "sync/twin/access/settings.h"
+#include "sync/twin/access/token_files.h"
+#include "sync/twin/access/usage.h"
 
 #define SUMMARY_BYTES_MAX 128
 

@@ -8,7 +8,7 @@
 #include "sync/service/internal.h"
 #include "sync/service/pod_access.h"
 
-#include "sync/engine/review/review_twin.h"
+#include "sync/core/engine/review/review_twin.h"
 #include "sync/service/sync_problems.h"
 
 #include <inttypes.h>

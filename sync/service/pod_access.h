@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pod_access.h - connects sync/access to the sites, links and store of this server.
+/* pod_access.h - connects sync/twin/access to the sites, links and store of this server.
  *
  * A link gets its channel with the first request, so a site that is never asked has none.
  * Threads: the daemon's loop, unless noted. */
@@ -7,11 +7,11 @@
 #define SYNC_SERVICE_POD_ACCESS_H
 
 #include "shim/output/problems.h"
-#include "sync/access/settings.h"
-#include "sync/engine/engine.h"
+#include "sync/core/engine/engine.h"
 #include "sync/host/daemon.h"
+#include "sync/twin/access/settings.h"
 
-/* A connection from `kedge twin`; see sync/access/hub_session.h. */
+/* A connection from `kedge twin`; see sync/twin/access/hub_session.h. */
 struct pod_client {
 	int fd;
 	uid_t uid;

@@ -3,10 +3,10 @@
 
 #include "shim/base/background.h"
 #include "shim/base/log.h"
+#include "sync/core/message/delta.h"
 #include "sync/enrol/box.h"
 #include "sync/host/turn.h"
 #include "sync/hub/recovery.h"
-#include "sync/message/delta.h"
 #include "sync/service/hub_room.h"
 #include "sync/service/internal.h"
 #include "sync/service/pod_access.h"

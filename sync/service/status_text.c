@@ -3,9 +3,9 @@
 #include "sync/service/status.h"
 
 #include "shim/output/text_view.h"
+#include "sync/core/limits.h"
+#include "sync/core/object/object_json.h"
 #include "sync/kube/site_card.h"
-#include "sync/limits.h"
-#include "sync/object/object_json.h"
 
 #include <stdlib.h>
 #include <string.h>

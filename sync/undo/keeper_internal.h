@@ -4,8 +4,8 @@
 #define SYNC_UNDO_KEEPER_INTERNAL_H
 
 #include "shim/base/ticker.h"
+#include "sync/core/ledger/kept_volume.h"
 #include "sync/fleet/workspace.h"
-#include "sync/ledger/kept_volume.h"
 #include "sync/undo/volume_keeper.h"
 
 struct volume_pressure {   /* All times are monotonic. */

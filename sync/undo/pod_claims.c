@@ -2,7 +2,7 @@
 #include "sync/undo/pod_claims.h"
 
 #include "shim/base/slice.h"
-#include "sync/object/object_json.h"
+#include "sync/core/object/object_json.h"
 
 bool pod_uses_claim(const json_t *pod, const char *claim)
 {

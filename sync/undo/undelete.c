@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/undo/undelete.h"
 
-#include "sync/engine/review/review_deleted.h"
+#include "sync/core/engine/review/review_deleted.h"
+#include "sync/core/object/object_display.h"
 #include "sync/fleet/edit/address_pool.h"
-#include "sync/object/object_display.h"
 #include "sync/undo/undelete_internal.h"
 
 #include <assert.h>

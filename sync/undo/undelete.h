@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* undelete.h - `kedge undelete`: lists, restores and erases the deleted objects of a site or twin
- * (sync/ledger/deleted.h). */
+ * (sync/core/ledger/deleted.h). */
 #ifndef SYNC_UNDO_UNDELETE_H
 #define SYNC_UNDO_UNDELETE_H
 

@@ -6,9 +6,9 @@
 #ifndef SYNC_UNDO_UNDELETE_INTERNAL_H
 #define SYNC_UNDO_UNDELETE_INTERNAL_H
 
-#include "sync/codec/lifecycle.h"
+#include "sync/core/codec/lifecycle.h"
+#include "sync/core/ledger/deleted.h"
 #include "sync/inspect/internal.h"
-#include "sync/ledger/deleted.h"
 #include "sync/undo/object_edit.h"
 
 #define DEFINITIONS "apiextensions.k8s.io/customresourcedefinitions"

@@ -5,12 +5,12 @@
  * and would delete each new dependent.  It loses the owners that are gone, for which the collector
  * would delete the object itself. */
 #include "shim/base/plain.h"
-#include "sync/codec/service.h"
-#include "sync/engine/gate/survey.h"
-#include "sync/engine/internal.h"
+#include "sync/core/codec/service.h"
+#include "sync/core/engine/gate/survey.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/ledger/service_token.h"
+#include "sync/core/rules/kind.h"
 #include "sync/fleet/edit/stored_path.h"
-#include "sync/ledger/service_token.h"
-#include "sync/rules/kind.h"
 #include "sync/undo/pod_claims.h"
 #include "sync/undo/undelete_internal.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* undelete_select.c - finds the entries that `kedge undelete` restores. */
-#include "sync/engine/gate/survey.h"
-#include "sync/ledger/kept_volume.h"
-#include "sync/query/columns.h"
+#include "sync/core/engine/gate/survey.h"
+#include "sync/core/ledger/kept_volume.h"
+#include "sync/twin/query/columns.h"
 #include "sync/undo/undelete_internal.h"
 
 #include <ctype.h>

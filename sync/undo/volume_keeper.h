@@ -2,9 +2,9 @@
 /* volume_keeper.h - keeps released volumes for a while (docs/internals/undo.md).
  *
  * The checks refuse a client's write that would destroy a volume's data.  The keeper's thread then
- * rewrites that volume as a kept one (sync/ledger/kept_volume.h), after which the client's next
- * attempt is harmless.  The thread also frees kept volumes, and returns them to restored claims.
- * It needs only the store, and no sync.
+ * rewrites that volume as a kept one (sync/core/ledger/kept_volume.h), after which the client's
+ * next attempt is harmless.  The thread also frees kept volumes, and returns them to restored
+ * claims.  It needs only the store, and no sync.
  *
  * Ownership: new, start, halt, stop, free.  Start it after the store, halt it before the store
  * stops, and stop it afterwards.  Those functions and volume_keeper_list() accept NULL.
@@ -13,7 +13,7 @@
 #define SYNC_UNDO_VOLUME_KEEPER_H
 
 #include "shim/store/sync.h"
-#include "sync/codec/lifecycle.h"
+#include "sync/core/codec/lifecycle.h"
 
 #include <jansson.h>
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/undo/volume_list.h"
 
-#include "sync/engine/gate/survey.h"
-#include "sync/engine/internal.h"
+#include "sync/core/engine/gate/survey.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/ledger/kept_volume.h"
 #include "sync/fleet/edit/stored.h"
-#include "sync/ledger/kept_volume.h"
 
 void volume_list_add(json_t *volumes, const char *site, struct bytes value)
 {

@@ -3,7 +3,7 @@
 #ifndef SYNC_UNDO_VOLUME_LIST_H
 #define SYNC_UNDO_VOLUME_LIST_H
 
-#include "sync/engine/engine.h"
+#include "sync/core/engine/engine.h"
 
 #include <jansson.h>
 

@@ -4,7 +4,7 @@
  * A term counts the server's running time, so no wrong clock can shorten it.  The annotation only
  * reports when the term will end. */
 #include "sync/kube/object.h"
-#include "sync/query/columns.h"
+#include "sync/twin/query/columns.h"
 #include "sync/undo/keeper_internal.h"
 #include "sync/undo/object_edit.h"
 

@@ -4,8 +4,8 @@
 #include "shim/base/aside.h"
 #include "shim/base/disk_space.h"
 #include "shim/base/small_file.h"
+#include "sync/core/message/delta.h"
 #include "sync/fleet/edit/stored.h"
-#include "sync/message/delta.h"
 #include "sync/undo/keeper_internal.h"
 #include "sync/undo/pod_claims.h"
 

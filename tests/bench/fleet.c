@@ -19,11 +19,11 @@
  *                    by the monotonic clock: "count N p50_ms N p99_ms N max_ms N" */
 #include "tests/bench/fleet.h"
 #include "shim/base/clock.h"
+#include "sync/core/message/delta.h"
+#include "sync/core/rules/gates.h"
 #include "sync/fleet/edit/stored.h"
 #include "sync/host/site.h"
 #include "sync/link/internal.h"
-#include "sync/message/delta.h"
-#include "sync/rules/gates.h"
 
 #include <dirent.h>
 #include <stdio.h>

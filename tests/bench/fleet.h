@@ -3,7 +3,7 @@
 #ifndef TESTS_BENCH_FLEET_H
 #define TESTS_BENCH_FLEET_H
 
-#include "sync/causal/dot.h"
+#include "sync/core/causal/dot.h"
 
 #include <stddef.h>
 

@@ -7,8 +7,8 @@
  * Two sites in one process over real stores (on the folder that is named, with fsync), no network
  * between them.  Prints `name value unit` a line. */
 #include "shim/store/sync.h"
-#include "sync/limits.h"
-#include "sync/reconcile/reconcile.h"
+#include "sync/core/limits.h"
+#include "sync/core/reconcile/reconcile.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <stdio.h>

@@ -99,7 +99,7 @@ def check_text(text, is_help=False):
 
 
 def texts():
-    for path in sorted([*TOP.glob("shim/**/*.[ch]"), *TOP.glob("sync/**/*.[ch]")]):
+    for path in sorted(path for top in ("shim", "sync", "deploy/machine") for path in TOP.glob(f"{top}/**/*.[ch]")):
         for found in TOKEN.finditer(path.read_text()):
             text = "".join(re.findall(LITERAL, found[1] or ""))
             if " " in text and path.name != "completion.c" and not text.startswith("# "):  # not a file's comment

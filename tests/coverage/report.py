@@ -34,7 +34,7 @@ def read_branches():
     files = collections.defaultdict(collections.Counter)
     for file in json.loads(export)["data"][0]["files"]:
         path = Path(os.path.relpath(file["filename"]))
-        if path.parts[0] in ("api", "shim", "sync"):
+        if path.parts[0] in ("api", "shim", "sync", "deploy"):
             for branch in file["branches"]:
                 files[path][tuple(branch[:4]), "true"] += branch[4]
                 files[path][tuple(branch[:4]), "false"] += branch[5]

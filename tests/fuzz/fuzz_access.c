@@ -6,8 +6,8 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "shim/base/slice.h"
-#include "sync/access/response.h"
-#include "sync/access/usage.h"
+#include "sync/twin/access/response.h"
+#include "sync/twin/access/usage.h"
 
 #include <regex.h>
 #include <stdlib.h>

@@ -5,8 +5,8 @@
  * a value within its maximum, and leave the context as good as before. */
 #include "tests/fuzz/fuzz.h"
 
-#include "sync/limits.h"
-#include "sync/message/delta.h"
+#include "sync/core/limits.h"
+#include "sync/core/message/delta.h"
 
 #include <stdlib.h>
 

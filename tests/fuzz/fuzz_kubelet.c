@@ -9,11 +9,11 @@
  * sends only whole data frames for a client, within its limit. */
 #include "tests/fuzz/fuzz.h"
 
-#include "shim/app/twin/kubelet_http.h"
-#include "shim/app/twin/ping_filter.h"
-#include "shim/app/twin/site_response.h"
-#include "shim/app/twin/translator.h"
 #include "shim/base/plain.h"
+#include "sync/twin/apiserver/kubelet_http.h"
+#include "sync/twin/apiserver/ping_filter.h"
+#include "sync/twin/apiserver/site_response.h"
+#include "sync/twin/apiserver/translator.h"
 
 #include <jansson.h>
 #include <stdlib.h>

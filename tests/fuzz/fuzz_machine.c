@@ -5,26 +5,26 @@
  * their paths.  Each function states its invariants. */
 #include "tests/fuzz/parsers.h"
 
+#include "deploy/machine/doctor/lasting.h"
+#include "deploy/machine/doctor/verdict.h"
+#include "deploy/machine/setup/distribution.h"
+#include "deploy/machine/setup/installed_files.h"
+#include "deploy/machine/setup/k3s_config.h"
+#include "deploy/machine/setup/k3s_token.h"
+#include "deploy/machine/setup/pair_changes.h"
+#include "deploy/machine/setup/pair_steps.h"
+#include "deploy/machine/setup/vrrp_listener.h"
+#include "deploy/machine/system/bounded.h"
+#include "deploy/machine/system/k3s_guard.h"
+#include "deploy/machine/system/systemctl.h"
+#include "deploy/machine/system/upgrade_source.h"
+#include "deploy/machine/upgrade/host.h"
+#include "deploy/machine/upgrade/packages.h"
+#include "deploy/machine/upgrade/status.h"
 #include "shim/app/commands/snapshot_series.h"
 #include "shim/app/config/config_internal.h"
-#include "shim/app/doctor/lasting.h"
-#include "shim/app/doctor/verdict.h"
-#include "shim/app/machine/bounded.h"
-#include "shim/app/machine/k3s_guard.h"
-#include "shim/app/machine/systemctl.h"
-#include "shim/app/machine/upgrade_source.h"
 #include "shim/app/runtime/crash_loop.h"
 #include "shim/app/runtime/recorded_findings.h"
-#include "shim/app/setup/distribution.h"
-#include "shim/app/setup/installed_files.h"
-#include "shim/app/setup/k3s_config.h"
-#include "shim/app/setup/k3s_token.h"
-#include "shim/app/setup/pair_changes.h"
-#include "shim/app/setup/pair_steps.h"
-#include "shim/app/setup/vrrp_listener.h"
-#include "shim/app/upgrade/host.h"
-#include "shim/app/upgrade/packages.h"
-#include "shim/app/upgrade/status.h"
 #include "shim/base/clock.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/pasted.h"
@@ -37,10 +37,10 @@
 #include <fcntl.h>
 
 /* The public functions around these parsers need a cluster, a repository or a site's identity. */
-#include "shim/app/setup/k3s_token.c"	   /* NOLINT(bugprone-suspicious-include) */
-#include "shim/app/twin/apiserver_audit.c" /* NOLINT(bugprone-suspicious-include) */
-#include "shim/app/upgrade/packages.c"	   /* NOLINT(bugprone-suspicious-include) */
-#include "sync/enrol/site_keys.c"	   /* NOLINT(bugprone-suspicious-include) */
+#include "deploy/machine/setup/k3s_token.c"	 /* NOLINT(bugprone-suspicious-include) */
+#include "deploy/machine/upgrade/packages.c"	 /* NOLINT(bugprone-suspicious-include) */
+#include "sync/enrol/site_keys.c"		 /* NOLINT(bugprone-suspicious-include) */
+#include "sync/twin/apiserver/apiserver_audit.c" /* NOLINT(bugprone-suspicious-include) */
 
 #define NOW_S 1000000
 

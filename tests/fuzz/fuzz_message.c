@@ -5,8 +5,8 @@
  * second encoding is the first; nothing takes more memory than is said. */
 #include "tests/fuzz/fuzz.h"
 
-#include "sync/limits.h"
-#include "sync/message/message.h"
+#include "sync/core/limits.h"
+#include "sync/core/message/message.h"
 #include "tests/unit/sync/random_message.h"
 
 int LLVMFuzzerInitialize(int *arg_count, char ***args)

@@ -6,9 +6,9 @@
  * and a client's write of anything can be read. */
 #include "tests/fuzz/fuzz.h"
 
-#include "sync/limits.h"
-#include "sync/merge/meta.h"
-#include "sync/merge/visible.h"
+#include "sync/core/limits.h"
+#include "sync/core/merge/meta.h"
+#include "sync/core/merge/visible.h"
 
 #define ARENA_BYTES (256 * MIB)
 

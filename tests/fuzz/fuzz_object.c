@@ -5,9 +5,9 @@
  * twice; any mixture of the columns of two objects of one layout is an object with just these. */
 #include "tests/fuzz/fuzz.h"
 
-#include "sync/codec/lifecycle.h"
-#include "sync/codec/object.h"
-#include "sync/limits.h"
+#include "sync/core/codec/lifecycle.h"
+#include "sync/core/codec/object.h"
+#include "sync/core/limits.h"
 
 #define ARENA_BYTES (64 * MIB)
 #define MIXTURE_MAX 512 /* columns; below every limit of the codec */

@@ -5,8 +5,8 @@
  * refused, or answered within the bound of an answer; no key outside the range is reported. */
 #include "tests/fuzz/fuzz.h"
 
-#include "sync/limits.h"
-#include "sync/reconcile/reconcile.h"
+#include "sync/core/limits.h"
+#include "sync/core/reconcile/reconcile.h"
 
 #include <stdio.h>
 

@@ -7,10 +7,10 @@
  * matcher says; a value's kind can be asked of any bytes. */
 #include "tests/fuzz/fuzz.h"
 
-#include "sync/codec/value.h"
-#include "sync/rules/internal.h"
-#include "sync/rules/local_rules.h"
-#include "sync/rules/warnings.h"
+#include "sync/core/codec/value.h"
+#include "sync/core/rules/internal.h"
+#include "sync/core/rules/local_rules.h"
+#include "sync/core/rules/warnings.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "sync/enrol/batch.h"
-#include "sync/query/label_selector.h"
+#include "sync/twin/query/label_selector.h"
 
 #include <stdio.h>
 

@@ -16,15 +16,15 @@
 
 /* The internal headers of the pair and of the engine both declare this name. */
 #define PHASE_RUNNING ENGINE_PHASE_RUNNING
-#include "sync/engine/decision/site_holds.h"
-#include "sync/engine/incarnation/proofs.h"
-#include "sync/engine/internal.h"
-#include "sync/engine/recovery/encrypted_guard.h"
-#include "sync/engine/resync/stage.h"
-#include "sync/ledger/breaker.h"
-#include "sync/ledger/divergence_write.h"
-#include "sync/ledger/former_owners.h"
-#include "sync/ledger/reveal_record.h"
+#include "sync/core/engine/decision/site_holds.h"
+#include "sync/core/engine/incarnation/proofs.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/engine/recovery/encrypted_guard.h"
+#include "sync/core/engine/resync/stage.h"
+#include "sync/core/ledger/breaker.h"
+#include "sync/core/ledger/divergence_write.h"
+#include "sync/core/ledger/former_owners.h"
+#include "sync/core/ledger/reveal_record.h"
 #include "tests/fuzz/damage.h"
 #include "tests/lib/store_rig.h"
 

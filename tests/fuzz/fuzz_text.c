@@ -5,40 +5,40 @@
  * the form on which its users rely.  Each function states the rest. */
 #include "tests/fuzz/parsers.h"
 
-#include "shim/app/doctor/public_text.h"
-#include "shim/app/fleet/command_route.h"
-#include "shim/app/fleet/twin_route.h"
-#include "shim/app/fleet/zone_file.h"
-#include "shim/app/machine/k3s_guard.h"
-#include "shim/app/machine/k3s_settings.h"
+#include "deploy/machine/doctor/public_text.h"
+#include "deploy/machine/system/k3s_guard.h"
+#include "deploy/machine/system/k3s_settings.h"
+#include "deploy/machine/upgrade/versions.h"
 #include "shim/app/runtime/pod_socket.h"
 #include "shim/app/serve/answers.h"
 #include "shim/app/status/page_request.h"
 #include "shim/app/status/site_filter.h"
-#include "shim/app/upgrade/versions.h"
 #include "shim/base/pasted.h"
 #include "shim/base/plain.h"
 #include "shim/base/problem_list.h"
 #include "shim/pair/promotion/presence.h"
-#include "sync/access/settings.h"
+#include "sync/core/rules/hub_limit.h"
+#include "sync/core/rules/internal.h"
 #include "sync/enrol/address_book.h"
 #include "sync/enrol/join_failure.h"
 #include "sync/enrol/machine_name.h"
 #include "sync/fleet/records/window.h"
+#include "sync/fleet/service/command_route.h"
+#include "sync/fleet/service/twin_route.h"
+#include "sync/fleet/service/zone_file.h"
 #include "sync/kube/service_ranges.h"
-#include "sync/rules/hub_limit.h"
-#include "sync/rules/internal.h"
+#include "sync/twin/access/settings.h"
 
 #include <sys/stat.h>
 
 /* The public function around the URL's parser reads the machine's files and runs dpkg. */
 #define setup_fail fail_quietly
-#include "shim/app/setup/upgrade_consent.c" /* NOLINT(bugprone-suspicious-include) */
+#include "deploy/machine/setup/upgrade_consent.c" /* NOLINT(bugprone-suspicious-include) */
 
 /* The public function around the parser of routes reads the machine's addresses. */
 static char *route_table;
 #define fopen(path, mode) fmemopen(route_table, strlen(route_table), "r")
-#include "shim/app/machine/k3s_address.c" /* NOLINT(bugprone-suspicious-include) */
+#include "deploy/machine/system/k3s_address.c" /* NOLINT(bugprone-suspicious-include) */
 #undef fopen
 
 #define NOW_MS INT64_C(1806192000000) /* one hour before the clocks change in Europe */

@@ -7,7 +7,7 @@
  * delivers exactly the message that was sent. */
 #include "tests/fuzz/fuzz.h"
 
-#include "sync/engine/resync/asking.h"
+#include "sync/core/engine/resync/asking.h"
 
 #define QUEUE_MAX 16 /* further messages are lost */
 #define STEPS_MAX 256

@@ -42,7 +42,7 @@ while read -r group plural names; do
 	for name in "$plural" ${names//,/ }; do
 		said=$("$kedge" rules explain "$name/a/b" --profile shared) || said=
 		if ! grep -qxF "key        $place" <<<"$said"; then
-			echo "FAILED: $name is not taken for $place: a row is missing in sync/rules/kinds.c"
+			echo "FAILED: $name is not taken for $place: a row is missing in sync/core/rules/kinds.c"
 		elif grep -q '^rule  *\* ' <<<"$said"; then
 			echo "FAILED: the shared table does not know $plural ($group): see what it is, and give it a row"
 		else

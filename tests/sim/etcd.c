@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/etcd.h"
 
+#include "sync/core/ledger/mistakes.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
-#include "sync/ledger/mistakes.h"
 #include "sync/mirror/key_layout.h"
 #include "sync/mirror/reference.h"
 #include "tests/sim/clients.h"

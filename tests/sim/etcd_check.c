@@ -2,8 +2,8 @@
 /* etcd_check.c - what hubs may do to an etcd, by the letters in etcd.h, and which rows of theirs it
  * has. */
 #include "shim/base/crc32c.h"
+#include "sync/core/ledger/journal.h"
 #include "sync/etcd/txn.h"
-#include "sync/ledger/journal.h"
 #include "sync/mirror/audit.h"
 #include "sync/mirror/reference.h"
 #include "tests/sim/etcd.h"

@@ -2,8 +2,8 @@
 /* etcd_hub.c - hubs over an etcd: who takes the site, what the watch tells, and those that have
  * lost the site and have not heard of it. */
 #include "shim/store/scratch.h"
-#include "sync/ledger/mistakes.h"
-#include "sync/ledger/stamper.h"
+#include "sync/core/ledger/mistakes.h"
+#include "sync/core/ledger/stamper.h"
 #include "sync/mirror/key_layout.h"
 #include "tests/sim/etcd.h"
 #include "tests/sim/etcd_instead.h"

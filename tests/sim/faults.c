@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/faults.h"
 
-#include "sync/engine/internal.h"
+#include "sync/core/engine/internal.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/kept.h"
 #include "tests/sim/tokens.h"

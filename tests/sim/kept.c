@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/kept.h"
 
-#include "sync/ledger/journal.h"
+#include "sync/core/ledger/journal.h"
 #include "tests/sim/reading.h"
 #include "tests/sim/topology.h"
 

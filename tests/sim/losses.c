@@ -3,7 +3,7 @@
 
 #include "shim/app/repair/own_writes.h"
 #include "shim/store/db/sql.h"
-#include "sync/engine/internal.h"
+#include "sync/core/engine/internal.h"
 #include "tests/sim/etcd.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/removal.h"

@@ -6,7 +6,7 @@
  * --keep replays one seed with the listed steps alone, as a failure prints
  * them; --first stops at the first failure; --all-paths fails when a path that
  * must be reached was not. */
-#include "sync/ledger/mistakes.h"
+#include "sync/core/ledger/mistakes.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/pair/boxes.h"
 #include "tests/sim/runner.h"

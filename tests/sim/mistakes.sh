@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # mistakes.sh [FACTOR] : designs that are known to be wrong, switched on one at a time
-# (sync/ledger/mistakes.h, shim/pair/mistakes.h): the simulator must find each within so many seeds (times FACTOR).
+# (sync/core/ledger/mistakes.h, shim/pair/mistakes.h): the simulator must find each within so many seeds (times FACTOR).
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 program=${SIM:-build/release/tests/sim/sim}

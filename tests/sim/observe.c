@@ -3,7 +3,7 @@
  * of clients' writes, and checks what needs the row alone: the watch stream,
  * revisions, values, keys that stay. */
 #include "shim/base/crc32c.h"
-#include "sync/message/describe.h"
+#include "sync/core/message/describe.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/kept.h"
 #include "tests/sim/removal.h"

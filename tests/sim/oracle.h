@@ -17,7 +17,7 @@
 #ifndef TESTS_SIM_ORACLE_H
 #define TESTS_SIM_ORACLE_H
 
-#include "sync/causal/dot.h"
+#include "sync/core/causal/dot.h"
 
 #define WRITES_MAX 4096
 

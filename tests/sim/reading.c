@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/reading.h"
 
-#include "sync/ledger/held_record.h"
-#include "sync/ledger/journal.h"
-#include "sync/ledger/records.h"
-#include "sync/ledger/row_meta.h"
-#include "sync/merge/meta.h"
+#include "sync/core/ledger/held_record.h"
+#include "sync/core/ledger/journal.h"
+#include "sync/core/ledger/records.h"
+#include "sync/core/ledger/row_meta.h"
+#include "sync/core/merge/meta.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -75,8 +75,8 @@ static unsigned write_of(struct sim_site *site, unsigned key, const struct dot *
 }
 
 /* When a new incarnation renames a birth, it gives other sites' values in that birth new dots of
- * its own (sync/merge/rename.h).  Such a dot stands for no earlier write, even if a write that a
- * restore took away had the same revision.  It begins as an empty write, to which oracle_adopt()
+ * its own (sync/core/merge/rename.h).  Such a dot stands for no earlier write, even if a write that
+ * a restore took away had the same revision.  It begins as an empty write, to which oracle_adopt()
  * adds only values that the site held before. */
 static void note_adopted(struct sim_site *site, unsigned key, unsigned born, const struct dot *dot)
 {

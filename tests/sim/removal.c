@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/removal.h"
 
-#include "sync/engine/internal.h"
-#include "sync/ledger/purge.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/ledger/purge.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/etcd.h"
 #include "tests/sim/faults.h"

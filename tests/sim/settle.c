@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/settle.h"
 
-#include "sync/engine/internal.h"
-#include "sync/engine/peer/twin_state.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/engine/peer/twin_state.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/kept.h"

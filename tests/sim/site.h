@@ -10,9 +10,9 @@
 #define TESTS_SIM_SITE_H
 
 #include "shim/store/sync.h"
-#include "sync/engine/engine.h"
-#include "sync/ledger/space.h"
-#include "sync/ledger/stampers.h"
+#include "sync/core/engine/engine.h"
+#include "sync/core/ledger/space.h"
+#include "sync/core/ledger/stampers.h"
 #include "tests/sim/consent.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/world.h"

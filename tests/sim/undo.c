@@ -3,7 +3,7 @@
 
 #include "shim/store/db/conn.h"
 #include "shim/store/db/sql.h"
-#include "sync/engine/resync/asking.h"
+#include "sync/core/engine/resync/asking.h"
 
 void undo_mark(struct sim_site *host)
 {

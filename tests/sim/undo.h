@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* undo.h - sites that are set back in order to undo what came after
- * (sync/engine/resync/rollback.h), and what the oracle must know of it: such a site writes keys
- * anew, and each of these writes takes away all that the peer it met had taken in of the key. */
+ * (sync/core/engine/resync/rollback.h), and what the oracle must know of it: such a site writes
+ * keys anew, and each of these writes takes away all that the peer it met had taken in of the
+ * key. */
 #ifndef TESTS_SIM_UNDO_H
 #define TESTS_SIM_UNDO_H
 

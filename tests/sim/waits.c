@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/waits.h"
 
-#include "sync/rules/gates.h"
+#include "sync/core/rules/gates.h"
 
 #define JUDGES_ONE_IN 6 /* writes at the site */
 

@@ -2,7 +2,7 @@
 #include "tests/sim/world.h"
 #include "tests/sim/waits.h"
 
-#include "sync/rules/gates.h"
+#include "sync/core/rules/gates.h"
 
 #include "tests/sim/clients.h"
 #include "tests/sim/etcd.h"

@@ -9,7 +9,7 @@
 #ifndef TESTS_SIM_WORLD_H
 #define TESTS_SIM_WORLD_H
 
-#include "sync/rules/rules.h"
+#include "sync/core/rules/rules.h"
 #include "tests/sim/chance.h"
 #include "tests/sim/net.h"
 #include "tests/sim/oracle.h"

@@ -110,7 +110,7 @@ if [ -z "$base" ]; then
 	reports go tagged/main.go 'main\.go'
 	check miscompiled <<<all
 fi
-product=('api/*.c' 'shim/*.c' 'sync/*.c')
+product=('api/*.c' 'shim/*.c' 'sync/*.c' 'deploy/machine/*.c')
 check c < <(files "${product[@]}" | older; files 'tests/*.c' | newer)
 check "$([ "${ANALYZER:-}" = 1 ] && echo analyzed || echo c)" < <(files "${product[@]}" | newer)
 # A changed header is checked by itself, because the files that include it may be unchanged.

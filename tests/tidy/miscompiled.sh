@@ -21,7 +21,7 @@ C
 
 read -r -a compile < <(make --no-print-directory -s fuzz-compile)
 # The compiler names the rules that it applied to a function, and then the function.
-found=$(git ls-files -co --exclude-standard 'shim/*.c' 'sync/*.c' 'api/*.c' | while read -r file; do
+found=$(git ls-files -co --exclude-standard 'shim/*.c' 'sync/*.c' 'api/*.c' 'deploy/machine/*.c' | while read -r file; do
 	echo ";; File $file"
 	"${compile[@]}" "${dump[@]}" "$file"
 done | awk -v rules="$rules" '

@@ -6,28 +6,31 @@ function report(rule, what) { printf "%s:%d %s: %s\n", FILENAME, FNR, rule, what
 # The include rule of docs/internals/architecture.md: a module may include itself and the modules before it.
 # A module contains its subdirectories, unless the list names them.
 BEGIN {
-	split("shim/base shim/output api shim/index shim/store shim/net shim/watch shim/auth shim/snapshot shim/repair shim/rpc shim/metrics" \
-	      " shim/pair sync sync/causal sync/codec sync/object sync/reconcile sync/merge sync/message sync/rules sync/ledger" \
-	      " sync/engine sync/query sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/fleet sync/undo" \
-	      " sync/access sync/host sync/hub/etcd sync/hub sync/service" \
-	      " shim/app/config shim/app/runtime shim/app/cli shim/app/status shim/app/client" \
-	      " shim/app/machine shim/app/doctor" \
-	      " shim/app/migrate shim/app/pair shim/app/repair shim/app/serve shim/app/twin shim/app/fleet shim/app/get" \
-	      " shim/app/setup shim/app/upkeep shim/app/upgrade shim/app/commands shim/app", modules)
+	split("shim/base shim/output api shim/index shim/store shim/net shim/watch shim/auth shim/snapshot shim/repair" \
+	      " shim/rpc shim/metrics shim/pair" \
+	      " sync/core sync/core/causal sync/core/codec sync/core/object sync/core/reconcile sync/core/merge" \
+	      " sync/core/message sync/core/rules sync/core/ledger sync/core/engine" \
+	      " sync/twin/query sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/fleet sync/undo" \
+	      " sync/twin/access sync/host sync/hub/etcd sync/hub sync/service" \
+	      " shim/app/config shim/app/runtime shim/app/cli shim/app/status sync/twin/client" \
+	      " deploy/machine/system deploy/machine/doctor" \
+	      " shim/app/migrate shim/app/pair shim/app/repair shim/app/serve" \
+	      " sync/twin/apiserver sync/fleet/service sync/twin/get" \
+	      " deploy/machine/setup deploy/machine/upkeep deploy/machine/upgrade shim/app/commands shim/app", modules)
 	for (i in modules)
 		rank[modules[i]] = i + 0
 }
 
-# The rank of the module that contains `path`, or 0.  The list must name each directory in shim, shim/app and sync.
+# The rank of the module that contains `path`, or 0.  The list must name each directory in these six.
 function rank_of(path) {
 	sub(/\/[^\/]*$/, "", path)
 	if (path in rank)
 		return rank[path]
-	return path ~ /^(shim|shim\/app|sync)\/[^\/]*$/ || path !~ /\// ? 0 : rank_of(path)
+	return path ~ /^(shim|shim\/app|sync|sync\/core|sync\/twin|deploy\/machine)\/[^\/]*$/ || path !~ /\// ? 0 : rank_of(path)
 }
 
 function may_include(file, header) {
-	return file ~ /^deploy\// || header !~ /\// || rank_of(header) && rank_of(header) <= rank_of(file)
+	return file == "deploy/static.c" || header !~ /\// || rank_of(header) && rank_of(header) <= rank_of(file)
 }
 
 FNR == 1 {

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 INDENT = 4
+PRODUCT = "api", "shim", "sync", "deploy/machine"
 
 
 def pictured(page):
@@ -19,8 +20,8 @@ def pictured(page):
 
 def main():
     page = sys.argv[1]
-    files = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard", "api", "shim", "sync"], text=True)
-    existing = {str(Path(name).parent) for name in files.splitlines()}
+    files = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard", *PRODUCT], text=True)
+    existing = {str(parent) for name in files.splitlines() for parent in Path(name).parents} - {".", "shim", "deploy"}
     shown = pictured(Path(page).read_text(encoding="utf-8"))
     for directory in sorted(existing - shown):
         print(f"{page}: the source tree lacks {directory}")

@@ -40,7 +40,7 @@ for rule in own_header parameters duplicate_tag; do
 	fi
 done
 
-mapfile -t product < <(git ls-files -co --exclude-standard 'api/*.[ch]' 'shim/*.[ch]' 'sync/*.[ch]')
+mapfile -t product < <(git ls-files -co --exclude-standard 'api/*.[ch]' 'shim/*.[ch]' 'sync/*.[ch]' 'deploy/machine/*.[ch]')
 found=$({
 	git ls-files -co --exclude-standard '*.c' '*.h' | grep -v '^tests/tidy/' | xargs awk -f $rules ||
 		echo "$rules could not run"

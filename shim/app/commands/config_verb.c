@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/commands/config_verb.h"
 
+#include "deploy/machine/doctor/service_check.h"
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/verb.h"
-#include "shim/app/doctor/service_check.h"
 #include "shim/app/serve/preflight.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"

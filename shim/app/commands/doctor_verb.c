@@ -2,11 +2,11 @@
 /* doctor_verb.c - `kedge doctor`. */
 #include "shim/app/cli/verb.h"
 
+#include "deploy/machine/doctor/doctor.h"
+#include "deploy/machine/doctor/record.h"
+#include "deploy/machine/doctor/report_send.h"
+#include "deploy/machine/doctor/shop_check.h"
 #include "shim/app/commands/config_verb.h"
-#include "shim/app/doctor/doctor.h"
-#include "shim/app/doctor/record.h"
-#include "shim/app/doctor/report_send.h"
-#include "shim/app/doctor/shop_check.h"
 #include "shim/app/runtime/recorded_findings.h"
 #include "shim/app/serve/preflight.h"
 #include "shim/base/exit.h"

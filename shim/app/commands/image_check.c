@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/commands/image_check.h"
 
+#include "deploy/machine/setup/machine_plan.h"
+#include "deploy/machine/system/k3s.h"
 #include "shim/app/cli/location.h"
 #include "shim/app/commands/join_token.h"
-#include "shim/app/machine/k3s.h"
-#include "shim/app/setup/machine_plan.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
 #include "shim/snapshot/live.h"

@@ -2,9 +2,9 @@
 /* image_verb.c - `kedge image prepare`. */
 #include "shim/app/cli/verb.h"
 
+#include "deploy/machine/system/systemctl.h"
 #include "shim/app/cli/location.h"
 #include "shim/app/commands/image_check.h"
-#include "shim/app/machine/systemctl.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/replace_file.h"

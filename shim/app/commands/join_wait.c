@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/commands/join_wait.h"
 
+#include "deploy/machine/system/bounded.h"
+#include "deploy/machine/system/systemctl.h"
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/ownership.h"
 #include "shim/app/cli/verb.h"
 #include "shim/app/commands/join_token.h"
 #include "shim/app/commands/server_status.h"
-#include "shim/app/machine/bounded.h"
-#include "shim/app/machine/systemctl.h"
 #include "shim/base/clock.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"

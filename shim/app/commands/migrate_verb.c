@@ -2,8 +2,8 @@
 /* migrate_verb.c - `kedge import` and `kedge export`. */
 #include "shim/app/cli/verb.h"
 
+#include "deploy/machine/system/k3s.h"
 #include "shim/app/cli/location.h"
-#include "shim/app/machine/k3s.h"
 #include "shim/app/migrate/export_backup.h"
 #include "shim/app/migrate/export_preview.h"
 #include "shim/app/migrate/import.h"

@@ -2,10 +2,10 @@
 /* pair_verb.c - `kedge pair create`, `join` and `leave`, which change the data directory. */
 #include "shim/app/cli/verb.h"
 
+#include "deploy/machine/setup/k3s_config.h"
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/paste.h"
 #include "shim/app/runtime/origin.h"
-#include "shim/app/setup/k3s_config.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/small_file.h"

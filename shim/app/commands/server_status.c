@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/commands/server_status.h"
 
-#include "shim/app/machine/bounded.h"
+#include "deploy/machine/system/bounded.h"
 #include "shim/app/runtime/control.h"
 #include "shim/app/runtime/control_address.h"
 

@@ -4,10 +4,10 @@
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/verb.h"
 #include "shim/app/commands/server_status.h"
-#include "shim/app/fleet/site_objects.h"
 #include "shim/base/exit.h"
 #include "shim/base/input.h"
 #include "shim/base/small_file.h"
+#include "sync/fleet/service/site_objects.h"
 
 #include <stdio.h>
 #include <unistd.h>

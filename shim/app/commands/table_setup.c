@@ -2,10 +2,10 @@
 /* table_setup.c - commands that configure a whole machine. */
 #include "shim/app/commands/command.h"
 
-#include "shim/app/machine/program_path.h"
-#include "shim/app/setup/setup.h"
-#include "shim/app/upgrade/upgrade.h"
-#include "shim/app/upkeep/upkeep.h"
+#include "deploy/machine/setup/setup.h"
+#include "deploy/machine/system/program_path.h"
+#include "deploy/machine/upgrade/upgrade.h"
+#include "deploy/machine/upkeep/upkeep.h"
 #include "sync/enrol/machine_name.h"
 
 #define SITE_FLAGS \

@@ -2,13 +2,13 @@
 /* table_twins.c - commands that work on the twins of a hub's sites, as clients of the hub. */
 #include "shim/app/commands/command.h"
 
-#include "shim/app/fleet/fleet_commands.h"
-#include "shim/app/fleet/fleet_init.h"
-#include "shim/app/fleet/fleet_serve.h"
-#include "shim/app/fleet/twin_pool.h"
-#include "shim/app/get/get.h"
-#include "shim/app/twin/apiserver.h"
-#include "shim/app/twin/twin_command.h"
+#include "sync/fleet/service/fleet_commands.h"
+#include "sync/fleet/service/fleet_init.h"
+#include "sync/fleet/service/fleet_serve.h"
+#include "sync/fleet/service/twin_pool.h"
+#include "sync/twin/apiserver/apiserver.h"
+#include "sync/twin/apiserver/twin_command.h"
+#include "sync/twin/get/get.h"
 
 #define BIND_ADDRESS_HELP \
 	"Listen only on this address. Default: the host of --address if that is a loopback" \

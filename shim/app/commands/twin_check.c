@@ -3,7 +3,7 @@
 
 #include "shim/app/commands/server_status.h"
 #include "shim/base/plain.h"
-#include "sync/object/object_json.h"
+#include "sync/core/object/object_json.h"
 
 #include <stdio.h>
 

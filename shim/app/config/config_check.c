@@ -10,10 +10,10 @@
 #include "shim/net/subnet.h"
 #include "shim/net/url.h"
 #include "shim/pair/promotion/presence.h"
-#include "sync/access/settings.h"
+#include "sync/core/rules/rules.h"
 #include "sync/enrol/address_list.h"
 #include "sync/link/proxy.h"
-#include "sync/rules/rules.h"
+#include "sync/twin/access/settings.h"
 
 #include <stdio.h>
 #include <stdlib.h>

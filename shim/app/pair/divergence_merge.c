@@ -6,11 +6,11 @@
 #include "shim/base/list.h"
 #include "shim/base/log.h"
 #include "shim/base/small_file.h"
+#include "sync/core/ledger/divergence_write.h"
+#include "sync/core/ledger/stamper.h"
+#include "sync/core/limits.h"
 #include "sync/host/journal_events.h"
 #include "sync/inspect/inspect.h"
-#include "sync/ledger/divergence_write.h"
-#include "sync/ledger/stamper.h"
-#include "sync/limits.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* divergence_merge.h - merges the peer's writes at the leader after a split brain.  It uses the
- * sync rules (sync/ledger/divergence_write.h), whether or not this server syncs with others.
+ * sync rules (sync/core/ledger/divergence_write.h), whether or not this server syncs with others.
  *
  * Threads: divergence_merge_merge() runs on the writer, the rest on the thread of serve.c. */
 #ifndef SHIM_APP_PAIR_DIVERGENCE_MERGE_H

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/pair/settings_load.h"
 
+#include "deploy/machine/doctor/survey.h"
+#include "deploy/machine/system/host_settings.h"
 #include "shim/app/cli/location.h"
 #include "shim/app/config/retention.h"
 #include "shim/app/config/token_config.h"
-#include "shim/app/doctor/survey.h"
-#include "shim/app/machine/host_settings.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/limits.h"
 #include "shim/net/host_port.h"

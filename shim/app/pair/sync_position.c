@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/pair/sync_position.h"
 
-#include "sync/ledger/clock.h"
-#include "sync/ledger/identity.h"
-#include "sync/ledger/peer_record.h"
-#include "sync/ledger/records.h"
-#include "sync/limits.h"
+#include "sync/core/ledger/clock.h"
+#include "sync/core/ledger/identity.h"
+#include "sync/core/ledger/peer_record.h"
+#include "sync/core/ledger/records.h"
+#include "sync/core/limits.h"
 
 #include <sys/param.h>
 

@@ -5,7 +5,7 @@
 #include "shim/base/log.h"
 #include "shim/base/loss_note.h"
 #include "shim/store/client_wait.h"
-#include "sync/engine/recovery/recovery.h"
+#include "sync/core/engine/recovery/recovery.h"
 #include "sync/enrol/markers.h"
 #include "sync/host/restart_request.h"
 

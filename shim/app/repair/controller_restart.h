@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* controller_restart.h - ends the controller manager after a loss of data or a restore.
  *
- * sync/engine/recovery/recovery.h explains why it must not see the objects disappear.  One with
- * leader election exits by itself while clients wait.  The others need restart_request.h.
+ * sync/core/engine/recovery/recovery.h explains why it must not see the objects disappear.  One
+ * with leader election exits by itself while clients wait.  The others need restart_request.h.
  *
  * Threads: one.  Errors: a line in the log. */
 #ifndef SHIM_APP_REPAIR_CONTROLLER_RESTART_H

@@ -4,10 +4,10 @@
 #include "shim/app/repair/own_writes.h"
 #include "shim/index/index.h"
 #include "shim/store/db/stored_value.h"
-#include "sync/ledger/row_meta.h"
-#include "sync/merge/behind.h"
-#include "sync/merge/effect.h"
-#include "sync/merge/meta.h"
+#include "sync/core/ledger/row_meta.h"
+#include "sync/core/merge/behind.h"
+#include "sync/core/merge/effect.h"
+#include "sync/core/merge/meta.h"
 
 #include <sys/param.h>
 

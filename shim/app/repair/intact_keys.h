@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* intact_keys.h - records what the surviving rows of each key prove, before a compaction removes
- * the rows of deleted keys (sync/ledger/recovery_record.h).
+ * the rows of deleted keys (sync/core/ledger/recovery_record.h).
  *
  * Threads: one.  Errors: as in conn.h. */
 #ifndef SHIM_APP_REPAIR_INTACT_KEYS_H

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/app/repair/own_writes.h"
 
-#include "sync/ledger/clock.h"
-#include "sync/ledger/identity.h"
-#include "sync/ledger/loss_record.h"
+#include "sync/core/ledger/clock.h"
+#include "sync/core/ledger/identity.h"
+#include "sync/core/ledger/loss_record.h"
 
 #include <sys/param.h>
 

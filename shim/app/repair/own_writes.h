@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* own_writes.h - tells an engine which writes its server had made before a repair, and which of
- * them are lost (sync/ledger/loss_record.h).
+ * them are lost (sync/core/ledger/loss_record.h).
  *
  * Threads: one.  Errors: as in conn.h. */
 #ifndef SHIM_APP_REPAIR_OWN_WRITES_H

@@ -2,7 +2,7 @@
 /* sync_recovery.h - makes a database that has lost data safe for sync and authentication.
  *
  * It restores the users, and leaves the records with which each engine recovers from its peer
- * (sync/engine/recovery/recovery.h).  The clients of a single site wait until that is done.
+ * (sync/core/engine/recovery/recovery.h).  The clients of a single site wait until that is done.
  *
  * Threads: one, with one repair at a time.  Errors: in `problem`.  DAMAGED: the loss needs an
  * operator. */

@@ -4,9 +4,9 @@
 #include "shim/base/slice.h"
 #include "shim/base/small_file.h"
 #include "shim/snapshot/records.h"
+#include "sync/core/ledger/peer_record.h"
 #include "sync/enrol/join.h"
 #include "sync/enrol/markers.h"
-#include "sync/ledger/peer_record.h"
 
 #include <fcntl.h>
 #include <limits.h>

@@ -8,8 +8,8 @@
 
 #include "shim/app/repair/write_evidence.h"
 #include "shim/store/db/conn.h"
-#include "sync/ledger/recovery_record.h"
-#include "sync/limits.h"
+#include "sync/core/ledger/recovery_record.h"
+#include "sync/core/limits.h"
 
 struct stored_space {
 	struct stored_space *next;

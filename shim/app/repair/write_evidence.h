@@ -7,13 +7,14 @@
  * A write that has no row must still not return if a client has removed its object or its field.  A
  * deletion names the births that it has ended, so they count as surviving.  Other removals, and a
  * compaction, leave only a range of revisions in which such a write may lie.  Those revisions stay
- * in the vector as doubted, so their writes are listed if they return (sync/ledger/loss_record.h).
+ * in the vector as doubted, so their writes are listed if they return
+ * (sync/core/ledger/loss_record.h).
  *
  * Ownership: zeroed memory .. revision_list_fini().  Threads: one.  Errors: NOMEM (a fault). */
 #ifndef SHIM_APP_REPAIR_WRITE_EVIDENCE_H
 #define SHIM_APP_REPAIR_WRITE_EVIDENCE_H
 
-#include "sync/causal/vector.h"
+#include "sync/core/causal/vector.h"
 
 /* Each gap stays in the vectors of both peers, and takes up to 12 bytes in every handshake. */
 #define WRITE_GAPS_MAX 1024

@@ -11,10 +11,10 @@
 #include "shim/store/db/wal.h"
 #include "shim/store/files/data_files.h"
 #include "shim/store/sync.h"
+#include "sync/core/ledger/identity.h"
+#include "sync/core/ledger/recovery_record.h"
 #include "sync/enrol/identity.h"
 #include "sync/enrol/markers.h"
-#include "sync/ledger/identity.h"
-#include "sync/ledger/recovery_record.h"
 
 #include <fcntl.h>
 #include <glob.h>

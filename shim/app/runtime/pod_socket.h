@@ -6,11 +6,11 @@
  *
  *   pod-access  site=S  verb=V  namespace=N  pod=P  container=C  query=Q  headers=H
  *
- * sync/access/hub_session.h describes the answer.  Threads: any. */
+ * sync/twin/access/hub_session.h describes the answer.  Threads: any. */
 #ifndef SHIM_APP_RUNTIME_POD_SOCKET_H
 #define SHIM_APP_RUNTIME_POD_SOCKET_H
 
-#include "sync/access/hub_session.h"
+#include "sync/twin/access/hub_session.h"
 
 #include <limits.h>
 

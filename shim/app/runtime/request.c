@@ -2,7 +2,7 @@
 #include "shim/app/runtime/request.h"
 
 #include "shim/app/config/config_values.h"
-#include "sync/rules/kind.h"
+#include "sync/core/rules/kind.h"
 
 #include <assert.h>
 #include <stdarg.h>

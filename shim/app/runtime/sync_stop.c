@@ -4,10 +4,10 @@
 #include "shim/app/runtime/program.h"
 #include "shim/app/runtime/stop_signals.h"
 #include "shim/base/log.h"
-#include "sync/engine/engine.h"
+#include "sync/core/engine/engine.h"
+#include "sync/core/limits.h"
 #include "sync/enrol/identity_damage.h"
 #include "sync/host/pair_role.h"
-#include "sync/limits.h"
 
 const char *sync_stop_cause(const struct config *config, char problem[PROBLEM_BYTES])
 {

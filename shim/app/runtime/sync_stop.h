@@ -2,7 +2,8 @@
 /* sync_stop.h - a server whose sync identity is damaged serves its clients without sync.
  *
  * The rows that it writes have no sync metadata.  They replicate later, like rows from before a
- * site joined its hub (sync/engine/attach.c).  The server restarts when the file is valid again.
+ * site joined its hub (sync/core/engine/attach.c).  The server restarts when the file is valid
+ * again.
  *
  * Threads: sync_stop_check() runs on the thread of the self-check, the others during the start. */
 #ifndef SHIM_APP_RUNTIME_SYNC_STOP_H

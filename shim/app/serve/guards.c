@@ -4,13 +4,13 @@
 #include "shim/base/slice.h"
 #include "shim/pair/pair.h"
 #include "shim/store/client_wait.h"
-#include "sync/engine/recovery/encrypted_guard.h"
+#include "sync/core/engine/recovery/encrypted_guard.h"
+#include "sync/core/ledger/stamper.h"
+#include "sync/core/ledger/stampers.h"
 #include "sync/fleet/layout.h"
 #include "sync/host/watermark.h"
 #include "sync/kube/claim_guard.h"
 #include "sync/kube/takeover_guard.h"
-#include "sync/ledger/stamper.h"
-#include "sync/ledger/stampers.h"
 
 /* Kubernetes never deletes this namespace, and never deletes a range of keys. */
 #define CLUSTER_KEY "/namespaces/kube-system"

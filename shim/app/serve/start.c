@@ -23,8 +23,8 @@
 #include "shim/base/loss_note.h"
 #include "shim/pair/pair.h"
 #include "shim/store/files/datadir.h"
+#include "sync/core/rules/heartbeat.h"
 #include "sync/host/replacement.h"
-#include "sync/rules/heartbeat.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,11 +4,11 @@
 #include "shim/base/clock.h"
 #include "shim/base/list.h"
 #include "shim/base/problem.h"
+#include "sync/core/object/object_json.h"
 #include "sync/enrol/name.h"
 #include "sync/etcd/keys.h"
 #include "sync/fleet/layout.h"
 #include "sync/kube/site_card.h"
-#include "sync/object/object_json.h"
 
 #include <stdlib.h>
 

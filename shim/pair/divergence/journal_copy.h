@@ -2,7 +2,8 @@
 /* journal_copy.h - carries the conflict journal of a split brain to the member that stays leader.
  *
  * If the sender synced during the split, a write of its clients may be only in its journal.  The
- * entries keep their names (sync/ledger/records.h), because the members used different revisions.
+ * entries keep their names (sync/core/ledger/records.h), because the members used different
+ * revisions.
  *
  * Threads: journal_copy_read() runs on the reader's thread, and journal_copy_write() on the
  * writer. */

@@ -2,7 +2,7 @@
 #include "sync/fleet/control/control_adoption.h"
 
 #include "shim/base/log.h"
-#include "sync/rules/api_carrier.h"
+#include "sync/core/rules/api_carrier.h"
 
 #define ADOPTIONS_PER_STEP 256 /* so that deliveries continue meanwhile */
 

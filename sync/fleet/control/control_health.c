@@ -4,13 +4,13 @@
  * An object is read again only after the watch has reported it, or a revision has changed it. */
 #include "sync/fleet/control/control_health.h"
 
+#include "sync/core/rules/local_rules.h"
 #include "sync/fleet/control/control.h"
 #include "sync/fleet/control/control_jobs.h"
 #include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/objects/api_service.h"
 #include "sync/fleet/objects/object_kind.h"
 #include "sync/kube/upgrade_definition.h"
-#include "sync/rules/local_rules.h"
 
 #include <stdlib.h>
 

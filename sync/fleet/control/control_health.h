@@ -5,7 +5,7 @@
 #define SYNC_FLEET_CONTROL_CONTROL_HEALTH_H
 
 #include "shim/base/bytes.h"
-#include "sync/query/object_health.h"
+#include "sync/twin/query/object_health.h"
 
 struct fleet_controller;
 struct site_slot;

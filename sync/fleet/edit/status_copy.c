@@ -2,8 +2,8 @@
 #include "sync/fleet/edit/status_copy.h"
 
 #include "api/reader.h"
-#include "sync/object/fields.h"
-#include "sync/query/object_health.h"
+#include "sync/core/object/fields.h"
+#include "sync/twin/query/object_health.h"
 
 #define OBSERVED "observedGeneration"
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/edit/stored.h"
 
-#include "sync/codec/peek.h"
-#include "sync/codec/scalar.h"
+#include "sync/core/codec/peek.h"
+#include "sync/core/codec/scalar.h"
+#include "sync/core/object/document.h"
+#include "sync/core/reconcile/digest.h"
 #include "sync/fleet/edit/stored_walk.h"
 #include "sync/kube/object.h"
-#include "sync/object/document.h"
-#include "sync/reconcile/digest.h"
 
 #include <stdlib.h>
 

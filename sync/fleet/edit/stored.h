@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* stored.h - reads, edits and builds Kubernetes objects in the form in which apiservers store them.
  *
- * Edits replace whole columns (sync/codec/object.h), so all other bytes stay as an apiserver wrote
- * them.  Protobuf and JSON are supported, and stored_open() converts CBOR to JSON.
+ * Edits replace whole columns (sync/core/codec/object.h), so all other bytes stay as an apiserver
+ * wrote them.  Protobuf and JSON are supported, and stored_open() converts CBOR to JSON.
  * Ownership: results point into the value and the workspace.  Pure. */
 #ifndef SYNC_FLEET_EDIT_STORED_H
 #define SYNC_FLEET_EDIT_STORED_H
 
-#include "sync/codec/template_generation.h"
+#include "sync/core/codec/template_generation.h"
+#include "sync/core/object/object_json.h"
 #include "sync/fleet/workspace.h"
-#include "sync/object/object_json.h"
 
 /* Field numbers of ObjectMeta. */
 enum {

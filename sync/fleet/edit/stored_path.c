@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/edit/stored_path.h"
 
+#include "sync/core/object/fields.h"
 #include "sync/fleet/edit/stored_walk.h"
-#include "sync/object/fields.h"
 
 #define ELEMENTS_MAX 1024 /* that are rewritten in one list, because matching them is quadratic */
 

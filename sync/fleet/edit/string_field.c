@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/edit/string_field.h"
 
+#include "sync/core/object/schema.h"
 #include "sync/fleet/edit/stored_walk.h"
-#include "sync/object/schema.h"
 
 #include <stdio.h>
 #include <stdlib.h>

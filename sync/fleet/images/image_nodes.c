@@ -2,8 +2,8 @@
 #include "sync/fleet/images/image_nodes.h"
 
 #include "sync/fleet/images/image_groups.h"
-#include "sync/query/label_selector.h"
-#include "sync/query/object_health.h"
+#include "sync/twin/query/label_selector.h"
+#include "sync/twin/query/object_health.h"
 
 #define POD "spec.template.spec"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/merge/column_merge.h"
 
+#include "sync/core/merge/choice.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/objects/object_rules.h"
 #include "sync/inspect/decode.h"
-#include "sync/merge/choice.h"
 
 #define FIELD_NAME_BYTES_MAX 1024
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/objects/api_service.h"
 
-#include "sync/rules/api_carrier.h"
+#include "sync/core/rules/api_carrier.h"
 
 bool api_service_is_deliverable(struct bytes key, struct bytes value)
 {

@@ -2,7 +2,7 @@
 /* api_service.h - which APIServices are delivered, and where a twin stores them.
  *
  * A twin stores a delivered APIService under another key, for the reason that
- * sync/rules/api_carrier.h gives.  All keys are object keys.  Pure. */
+ * sync/core/rules/api_carrier.h gives.  All keys are object keys.  Pure. */
 #ifndef SYNC_FLEET_OBJECTS_API_SERVICE_H
 #define SYNC_FLEET_OBJECTS_API_SERVICE_H
 

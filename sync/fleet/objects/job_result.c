@@ -2,7 +2,7 @@
 #include "sync/fleet/objects/job_result.h"
 
 #include "sync/fleet/edit/stored.h"
-#include "sync/query/object_health.h"
+#include "sync/twin/query/object_health.h"
 
 enum job_result job_result_of(struct bytes value)
 {

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/objects/member.h"
 
+#include "sync/core/merge/choice.h"
+#include "sync/core/reconcile/digest.h"
+#include "sync/core/rules/api_carrier.h"
 #include "sync/fleet/objects/api_service.h"
 #include "sync/fleet/objects/object_kind.h"
 #include "sync/fleet/objects/object_rules.h"
 #include "sync/fleet/plan/site_fields.h"
 #include "sync/kube/upgrade_definition.h"
-#include "sync/merge/choice.h"
-#include "sync/reconcile/digest.h"
-#include "sync/rules/api_carrier.h"
 
 #include <stdio.h>
 

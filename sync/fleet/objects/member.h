@@ -3,8 +3,8 @@
 #ifndef SYNC_FLEET_OBJECTS_MEMBER_H
 #define SYNC_FLEET_OBJECTS_MEMBER_H
 
+#include "sync/core/rules/rules.h"
 #include "sync/fleet/helm/helm_object.h"
-#include "sync/rules/rules.h"
 
 /* Why no site gets an object. */
 enum member_omission {

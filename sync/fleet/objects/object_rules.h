@@ -3,8 +3,8 @@
 #ifndef SYNC_FLEET_OBJECTS_OBJECT_RULES_H
 #define SYNC_FLEET_OBJECTS_OBJECT_RULES_H
 
+#include "sync/core/rules/rules.h"
 #include "sync/fleet/edit/stored.h"
-#include "sync/rules/rules.h"
 
 struct object_question {
 	const struct rules *rules;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/objects/stuck_pod.h"
 
-#include "sync/object/object_json.h"
-#include "sync/query/object_health.h"
+#include "sync/core/object/object_json.h"
+#include "sync/twin/query/object_health.h"
 
 #include <stdlib.h>
 

@@ -41,7 +41,7 @@ struct placement {
 	size_t stage_count; /* 0 if the Placement is invalid */
 	int64_t deadline_ms;
 	struct placement_images images;
-	const json_t *health; /* valid rules (sync/query/health_rules.h), or NULL */
+	const json_t *health; /* valid rules (sync/twin/query/health_rules.h), or NULL */
 	uint32_t health_checksum;
 	bool is_paused;
 	bool rolls_back;

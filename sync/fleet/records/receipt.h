@@ -12,7 +12,7 @@
 #include "sync/fleet/records/job_list.h"
 #include "sync/fleet/records/stability.h"
 #include "sync/fleet/records/window.h"
-#include "sync/query/object_health.h"
+#include "sync/twin/query/object_health.h"
 
 #define RECEIPTS_MAX 1000      /* of one site; more ReplicaSets in the namespace block it */
 #define RECEIPT_FRESH_MS 30000 /* how long after a question its answer counts */

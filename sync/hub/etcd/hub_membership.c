@@ -5,6 +5,7 @@
 #include "shim/base/log.h"
 #include "shim/base/problem.h"
 #include "shim/base/ticker.h"
+#include "sync/core/wire.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
@@ -14,7 +15,6 @@
 #include "sync/hub/etcd/etcd_preflight.h"
 #include "sync/hub/etcd/published_rules.h"
 #include "sync/mirror/key_layout.h"
-#include "sync/wire.h"
 
 #include <stdatomic.h>
 #include <stdio.h>

@@ -4,14 +4,14 @@
 #include "shim/base/clock.h"
 #include "shim/base/crc32c.h"
 #include "shim/base/plural.h"
+#include "sync/core/object/object_json.h"
+#include "sync/core/wire.h"
 #include "sync/host/site_metric.h"
 #include "sync/host/site_status.h"
 #include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/etcd/site_ownership.h"
 #include "sync/mirror/key_layout.h"
 #include "sync/mirror/mirrors.h"
-#include "sync/object/object_json.h"
-#include "sync/wire.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/hub/etcd/published_rules.h"
 
+#include "sync/core/limits.h"
 #include "sync/etcd/txn.h"
-#include "sync/limits.h"
 
 struct bytes published_rules_value(struct bytes file)
 {

@@ -3,10 +3,10 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/slice.h"
+#include "sync/core/limits.h"
 #include "sync/enrol/text.h"
 #include "sync/etcd/kv.h"
 #include "sync/etcd/txn.h"
-#include "sync/limits.h"
 
 #include <stdio.h>
 

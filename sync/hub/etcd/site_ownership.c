@@ -3,11 +3,11 @@
 
 #include "shim/base/crc32c.h"
 #include "shim/base/log.h"
+#include "sync/core/ledger/stampers.h"
 #include "sync/host/dates.h"
 #include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/etcd/pauses.h"
 #include "sync/hub/etcd/waiting_links.h"
-#include "sync/ledger/stampers.h"
 #include "sync/mirror/mirrors.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/hub/etcd/waiting_links.h"
 
-#include "sync/wire.h"
+#include "sync/core/wire.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -39,7 +39,7 @@ rules = dict(re.findall(r"- alert: (\w+)\n(.*?)runbook_url", read("deploy/promet
 limits = dict(re.findall(r"#define THRESHOLD_(\w+)[\s\\]+(\d+)", read("shim/base/thresholds.h")))
 runbooks = read("docs/alerts.md")
 marked = set(re.findall(r"`(Kedge\w+)`", runbooks.split("## Alerts that need Prometheus")[1].split("\n## ")[0]))
-used = set(re.findall(r"\b(?:PROBLEM_|VERDICT\()(\w+)", read("shim/**/*.c", "sync/**/*.c")))
+used = set(re.findall(r"\b(?:PROBLEM_|VERDICT\()(\w+)", read("shim/**/*.c", "sync/**/*.c", "deploy/**/*.c")))
 names = {name for _, name, _ in table}
 included = re.search(r'problem=~"(.*?)"', rules["KedgeNeedsOperator"])[1]
 excluded = re.search(r'problem!~"(.*?)"', rules["KedgeSiteNeedsOperator"])[1]

@@ -41,7 +41,7 @@ def look_up_functions(page: str) -> None:
 
 def look_up_directories(page: str) -> None:
     """Those of the table of symptoms."""
-    for name in re.findall("`((?:shim|sync|api)[^`]*)`", between(page, "| Symptom |", "\n\n")):
+    for name in re.findall("`((?:shim|sync|api|deploy)[^`]*)`", between(page, "| Symptom |", "\n\n")):
         ok(f"{name} is a directory", Path(name).is_dir())
 
 

@@ -22,7 +22,7 @@ METRIC_GROUPS = [("pair", "kedge_pair_"), ("witness", "kedge_witness_"), ("sync"
 
 def c_sources() -> dict[str, str]:
     return {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")
-            for top in ("shim", "sync") for path in (ROOT / top).rglob("*.c")}
+            for top in ("shim", "sync", "deploy/machine") for path in (ROOT / top).rglob("*.c")}
 
 
 def grouped(groups, rows):

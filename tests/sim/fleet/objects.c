@@ -2,8 +2,8 @@
 #include "tests/sim/fleet/objects.h"
 
 #include "api/reader.h"
+#include "sync/core/rules/rules.h"
 #include "sync/fleet/edit/stored.h"
-#include "sync/rules/rules.h"
 
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
  *
  * Every object except a Namespace has two fields, which are separate columns of the merge: two keys
  * of a ConfigMap, or the image and the replicas of a Deployment.  Reading and editing use no code
- * from sync/codec.  Results are in the workspace. */
+ * from sync/core/codec.  Results are in the workspace. */
 #ifndef TESTS_SIM_FLEET_OBJECTS_H
 #define TESTS_SIM_FLEET_OBJECTS_H
 

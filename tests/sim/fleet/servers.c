@@ -3,11 +3,11 @@
 
 #include "shim/store/db/conn.h"
 #include "shim/store/db/sql.h"
-#include "sync/engine/gate/verdict.h"
-#include "sync/engine/key_report.h"
-#include "sync/ledger/stamper.h"
-#include "sync/ledger/stampers.h"
-#include "sync/rules/gates.h"
+#include "sync/core/engine/gate/verdict.h"
+#include "sync/core/engine/key_report.h"
+#include "sync/core/ledger/stamper.h"
+#include "sync/core/ledger/stampers.h"
+#include "sync/core/rules/gates.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/fleet/world.h"
 
-#include "sync/rules/gates.h"
+#include "sync/core/rules/gates.h"
 #include "tests/sim/fleet/controllers.h"
 #include "tests/sim/fleet/convergence.h"
 #include "tests/sim/fleet/helm.h"

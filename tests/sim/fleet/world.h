@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_FLEET_WORLD_H
 #define TESTS_SIM_FLEET_WORLD_H
 
-#include "sync/engine/engine.h"
+#include "sync/core/engine/engine.h"
 #include "sync/fleet/controller.h"
 #include "sync/fleet/held_check.h"
 #include "sync/fleet/mistakes.h"

@@ -8,7 +8,7 @@
 #include "shim/pair/pair_internal.h"
 #include "shim/store/client_wait.h"
 #include "shim/store/sync.h"
-#include "sync/ledger/journal.h"
+#include "sync/core/ledger/journal.h"
 #include "tests/sim/pair/restores.h"
 
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "shim/base/list.h"
 #include "shim/base/problem.h"
 #include "shim/pair/pair_internal.h"
-#include "sync/ledger/divergence_write.h"
+#include "sync/core/ledger/divergence_write.h"
 #include "tests/sim/pair/corruption.h"
 
 #include <stdarg.h>

@@ -8,7 +8,7 @@
 
 #include "shim/pair/pair_internal.h"
 #include "shim/pair/replication/snapshot_install.h"
-#include "sync/ledger/journal.h"
+#include "sync/core/ledger/journal.h"
 
 #define SEEN_NAME "kedge.seen" /* from seen.h, which clashes with the simulator */
 #define WITNESS 2	     /* index of the witness's images */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Two channels on a simulated line with a rate, a delay and an unlimited queue. */
-#include "sync/access/channel.h"
+#include "sync/twin/access/channel.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/access/response.h"
-#include "sync/access/settings.h"
-#include "sync/limits.h"
+#include "sync/core/limits.h"
+#include "sync/twin/access/response.h"
+#include "sync/twin/access/settings.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

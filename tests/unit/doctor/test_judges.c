@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/doctor/service_check.h"
-#include "shim/app/doctor/shop_judge.h"
-#include "shim/app/doctor/workloads.h"
+#include "deploy/machine/doctor/service_check.h"
+#include "deploy/machine/doctor/shop_judge.h"
+#include "deploy/machine/doctor/workloads.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

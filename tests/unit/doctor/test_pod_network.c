@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_pod_network.c - the probe between two network namespaces that a real VXLAN connects. */
-#include "shim/app/doctor/pod_network.h"
+#include "deploy/machine/doctor/pod_network.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/doctor/lasting.h"
-#include "shim/app/doctor/public_text.h"
-#include "shim/app/doctor/survey.h"
-#include "shim/app/doctor/verdict.h"
-#include "shim/app/machine/systemctl.h"
+#include "deploy/machine/doctor/lasting.h"
+#include "deploy/machine/doctor/public_text.h"
+#include "deploy/machine/doctor/survey.h"
+#include "deploy/machine/doctor/verdict.h"
+#include "deploy/machine/system/systemctl.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_report_pace.c - how often a machine calls its hub, on a simulated clock. */
-#include "shim/app/doctor/report_pace.h"
+#include "deploy/machine/doctor/report_pace.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/unit/engine/engine_rig.h"
 
-#include "sync/engine/internal.h"
+#include "sync/core/engine/internal.h"
 #include "tests/unit/sync/random.h"
-#include "sync/engine/apply/merge_job.h"
-#include "sync/engine/resync/asking.h"
+#include "sync/core/engine/apply/merge_job.h"
+#include "sync/core/engine/resync/asking.h"
 
 #include <ftw.h>
 #include <setjmp.h>

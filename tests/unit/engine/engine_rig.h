@@ -5,8 +5,8 @@
 #define TESTS_UNIT_ENGINE_ENGINE_RIG_H
 
 #include "shim/pair/divergence/divergence_log.h"
-#include "sync/engine/engine.h"
-#include "sync/ledger/stampers.h"
+#include "sync/core/engine/engine.h"
+#include "sync/core/ledger/stampers.h"
 
 #define RIG_SITES_MAX 6
 #define RIG_LINKS_MAX 16

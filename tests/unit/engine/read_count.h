@@ -4,7 +4,7 @@
 #define TESTS_UNIT_ENGINE_READ_COUNT_H
 
 #include "shim/store/internal.h"
-#include "sync/engine/internal.h"
+#include "sync/core/engine/internal.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

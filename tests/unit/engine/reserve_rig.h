@@ -3,10 +3,10 @@
 #ifndef TESTS_UNIT_ENGINE_RESERVE_RIG_H
 #define TESTS_UNIT_ENGINE_RESERVE_RIG_H
 
-#include "sync/engine/gate/gate.h"
-#include "sync/engine/peer/reserve.h"
-#include "sync/engine/peer/twin_state.h"
-#include "sync/engine/resync/asking.h"
+#include "sync/core/engine/gate/gate.h"
+#include "sync/core/engine/peer/reserve.h"
+#include "sync/core/engine/peer/twin_state.h"
+#include "sync/core/engine/resync/asking.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine.c - sites that write apart and meet, over the real store. */
-#include "sync/ledger/journal.h"
-#include "sync/ledger/records.h"
-#include "sync/ledger/stamper.h"
-#include "sync/limits.h"
+#include "sync/core/ledger/journal.h"
+#include "sync/core/ledger/records.h"
+#include "sync/core/ledger/stamper.h"
+#include "sync/core/limits.h"
 #include "tests/unit/engine/engine_rig.h"
 #include "tests/unit/sync/random.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_begin.c - when an incarnation begins, and one that is broken off while it does. */
-#include "sync/engine/internal.h"
+#include "sync/core/engine/internal.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

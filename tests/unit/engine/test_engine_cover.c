@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_cover.c - a hub that has a part of a site's keys, and other parts later. */
-#include "sync/engine/resync/cover.h"
+#include "sync/core/engine/resync/cover.h"
 #include "tests/unit/engine/engine_rig.h"
 #include "tests/unit/sync/random.h"
 

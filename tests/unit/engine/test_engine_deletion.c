@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A change at a site crosses the cloud's deletion of an object that has finalizers. */
-#include "sync/engine/gate/verdict.h"
-#include "sync/engine/key_report.h"
-#include "sync/ledger/journal.h"
-#include "sync/rules/gates.h"
+#include "sync/core/engine/gate/verdict.h"
+#include "sync/core/engine/key_report.h"
+#include "sync/core/ledger/journal.h"
+#include "sync/core/rules/gates.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_disk_reads.c - work of a twin that must not read the rows of all its keys. */
-#include "sync/engine/incarnation/memory.h"
-#include "sync/engine/incarnation/own_end.h"
-#include "sync/ledger/purge.h"
+#include "sync/core/engine/incarnation/memory.h"
+#include "sync/core/engine/incarnation/own_end.h"
+#include "sync/core/ledger/purge.h"
 #include "tests/unit/engine/read_count.h"
 
 #include <setjmp.h>

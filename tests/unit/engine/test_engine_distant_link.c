@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_distant_link.c - a steady writer behind a delay of 50 ms, in simulated time. */
-#include "sync/engine/internal.h"
+#include "sync/core/engine/internal.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_expiry.c - the Events and heartbeats of a machine that was replaced. */
-#include "sync/engine/internal.h"
-#include "sync/rules/site_secrets.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/rules/site_secrets.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

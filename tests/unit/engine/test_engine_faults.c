@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_faults.c - what the simulator found (docs/internals/simulator.md), on the engine
  * itself. */
-#include "sync/engine/internal.h"
+#include "sync/core/engine/internal.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

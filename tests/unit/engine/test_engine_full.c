@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_full.c - what a full disk keeps off comes later: work that nobody asks for again. */
-#include "sync/engine/gate/after_cut.h"
-#include "sync/engine/gate/verdict.h"
-#include "sync/engine/internal.h"
-#include "sync/engine/succession.h"
-#include "sync/rules/gates.h"
+#include "sync/core/engine/gate/after_cut.h"
+#include "sync/core/engine/gate/verdict.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/engine/succession.h"
+#include "sync/core/rules/gates.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_handshake.c - a handshake that meets a running job. */
-#include "sync/engine/internal.h"
+#include "sync/core/engine/internal.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

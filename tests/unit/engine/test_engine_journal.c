@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_journal.c - which entries a full conflict journal drops. */
-#include "sync/engine/internal.h"
-#include "sync/engine/key_report.h"
-#include "sync/ledger/journal.h"
-#include "sync/ledger/journal_trim.h"
-#include "sync/limits.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/engine/key_report.h"
+#include "sync/core/ledger/journal.h"
+#include "sync/core/ledger/journal_trim.h"
+#include "sync/core/limits.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

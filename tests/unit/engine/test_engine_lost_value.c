@@ -2,7 +2,7 @@
 /* test_engine_lost_value.c - a value is lost without a new incarnation or a record of the loss, as
  * in a pair, and a backup brings it back. */
 #include "shim/store/db/conn.h"
-#include "sync/engine/internal.h"
+#include "sync/core/engine/internal.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

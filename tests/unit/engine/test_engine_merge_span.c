@@ -2,7 +2,7 @@
 /* test_engine_merge_span.c - a peer gets the merge after a split brain in one step. */
 #include "shim/store/client_wait.h"
 #include "shim/store/merge_span.h"
-#include "sync/engine/internal.h"
+#include "sync/core/engine/internal.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

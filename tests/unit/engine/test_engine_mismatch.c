@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_mismatch.c - a row that one side has lost or regained does not spread. */
-#include "sync/engine/gate/verdict.h"
-#include "sync/engine/internal.h"
-#include "sync/engine/key_report.h"
-#include "sync/ledger/mismatch_record.h"
-#include "sync/message/message.h"
-#include "sync/rules/local_rules.h"
+#include "sync/core/engine/gate/verdict.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/engine/key_report.h"
+#include "sync/core/ledger/mismatch_record.h"
+#include "sync/core/message/message.h"
+#include "sync/core/rules/local_rules.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_overflow.c - a key whose conflicting versions exceed what a row can store. */
-#include "sync/engine/internal.h"
-#include "sync/engine/key_report.h"
-#include "sync/ledger/journal.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/engine/key_report.h"
+#include "sync/core/ledger/journal.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

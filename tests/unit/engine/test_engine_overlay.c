@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_overlay.c - what a hub shows of a site's nodes while it does not hear of the site. */
-#include "sync/codec/object.h"
-#include "sync/engine/engine.h"
-#include "sync/limits.h"
+#include "sync/core/codec/object.h"
+#include "sync/core/engine/engine.h"
+#include "sync/core/limits.h"
 #include "tests/unit/engine/engine_rig.h"
 #include "tests/unit/sync/fake_object.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_partial.c - transfers to a twin that do not fit into one commit or one window. */
-#include "sync/engine/peer/twin_state.h"
-#include "sync/engine/window/cutting.h"
+#include "sync/core/engine/peer/twin_state.h"
+#include "sync/core/engine/window/cutting.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

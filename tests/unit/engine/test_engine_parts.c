@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_parts.c - the engine's values: meta of rows, identity, watermark, peers, clock. */
-#include "sync/ledger/clock.h"
-#include "sync/ledger/identity.h"
-#include "sync/ledger/peer_record.h"
-#include "sync/ledger/row_meta.h"
+#include "sync/core/ledger/clock.h"
+#include "sync/core/ledger/identity.h"
+#include "sync/core/ledger/peer_record.h"
+#include "sync/core/ledger/row_meta.h"
 #include "tests/unit/sync/random.h"
 
 #include <setjmp.h>

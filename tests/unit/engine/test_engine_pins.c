@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_pins.c - the pinned revision of a full resync must not keep a store full. */
 #include "shim/store/internal.h"
-#include "sync/engine/resync/answer.h"
-#include "sync/engine/resync/asking.h"
+#include "sync/core/engine/resync/answer.h"
+#include "sync/core/engine/resync/asking.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

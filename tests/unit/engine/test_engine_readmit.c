@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_readmit.c - a site that is restored from a backup, removed and added again. */
-#include "sync/engine/internal.h"
-#include "sync/ledger/purge.h"
-#include "sync/ledger/unacked.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/ledger/purge.h"
+#include "sync/core/ledger/unacked.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

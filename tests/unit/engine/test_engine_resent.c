@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_resent.c - a machine that is rolled back does not undo what happened since its image,
  * or else the hub reports it. */
-#include "sync/engine/apply/decide.h"
-#include "sync/engine/incarnation/proofs.h"
-#include "sync/ledger/journal.h"
+#include "sync/core/engine/apply/decide.h"
+#include "sync/core/engine/incarnation/proofs.h"
+#include "sync/core/ledger/journal.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A full resync stages the peer's states, and shows them in one step. */
 #include "shim/store/client_wait.h"
-#include "sync/engine/resync/asking.h"
+#include "sync/core/engine/resync/asking.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

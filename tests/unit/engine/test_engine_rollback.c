@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_rollback.c - a snapshot that is restored to undo what came after it. */
-#include "sync/engine/internal.h"
-#include "sync/rules/gates.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/rules/gates.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

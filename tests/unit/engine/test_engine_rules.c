@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_rules.c - what travels, and what a change of that does to what is there. */
-#include "sync/engine/internal.h"
-#include "sync/rules/gates.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/rules/gates.h"
 #include "tests/unit/engine/engine_rig.h"
 #include "tests/unit/sync/random.h"
 

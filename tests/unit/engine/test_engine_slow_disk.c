@@ -2,8 +2,8 @@
 /* test_engine_slow_disk.c - full resyncs whose scans take minutes, in simulated time.
  *
  * A slow site reads one key in each slice, and gets one slice each second. */
-#include "sync/engine/resync/answer.h"
-#include "sync/engine/resync/asking.h"
+#include "sync/core/engine/resync/answer.h"
+#include "sync/core/engine/resync/asking.h"
 #include "sync/host/stall.h"
 #include "tests/unit/engine/engine_rig.h"
 

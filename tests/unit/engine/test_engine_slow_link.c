@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_slow_link.c - sync at 64 kbit/s with a round trip of 800 ms, in simulated time. */
-#include "sync/engine/resync/asking.h"
+#include "sync/core/engine/resync/asking.h"
 #include "tests/unit/engine/engine_rig.h"
 #include "tests/unit/sync/random.h"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_spaces.c - a hub that keeps several sites in one store, each below its prefix and
  * with an engine of its own. */
-#include "sync/engine/succession.h"
-#include "sync/ledger/space.h"
-#include "sync/ledger/stamper.h"
-#include "sync/rules/gates.h"
+#include "sync/core/engine/succession.h"
+#include "sync/core/ledger/space.h"
+#include "sync/core/ledger/stamper.h"
+#include "sync/core/rules/gates.h"
 #include "tests/unit/engine/engine_rig.h"
 #include "tests/unit/sync/random.h"
 

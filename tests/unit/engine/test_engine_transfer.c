@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_transfer.c - the receiver of segments delivers the message that was sent, or
  * nothing. */
-#include "sync/engine/resync/asking.h"
+#include "sync/core/engine/resync/asking.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_twin.c - APIServices in a twin, and the report of objects that do not replicate. */
-#include "sync/engine/review/review_twin.h"
-#include "sync/rules/site_secrets.h"
+#include "sync/core/engine/review/review_twin.h"
+#include "sync/core/rules/site_secrets.h"
 #include "tests/unit/engine/engine_rig.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Windows in parts: what one write touched stays together, and each part names its own dots. */
-#include "sync/engine/window/parts.h"
+#include "sync/core/engine/window/parts.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,12 +4,12 @@
 #include "sync/hub/purge.h"
 
 #include "shim/base/slice.h"
+#include "sync/core/ledger/purge.h"
+#include "sync/core/ledger/records.h"
 #include "sync/enrol/recovery.h"
 #include "sync/etcd/txn.h"
 #include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/hub.h"
-#include "sync/ledger/purge.h"
-#include "sync/ledger/records.h"
 #include "tests/unit/enrol/enrol_rig.h"
 #include "tests/unit/files/failing.h"
 

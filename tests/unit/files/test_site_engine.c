@@ -2,8 +2,8 @@
 /* test_site_engine.c - a site's engine, with its real host, writes nothing while writes are blocked
  * or after a failed read, and is restarted after a pause.  The test runs the loop itself. */
 #include "shim/store/client_wait.h"
-#include "sync/engine/decision/hub_decision.h"
-#include "sync/engine/life.h"
+#include "sync/core/engine/decision/hub_decision.h"
+#include "sync/core/engine/life.h"
 #include "sync/host/internal.h"
 #include "tests/lib/store_rig.h"
 #include "tests/unit/files/failing.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_small_files.c - files of state and credentials survive the failure of any call. */
-#include "shim/app/machine/k3s_settings.h"
-#include "shim/app/setup/managed_files.h"
+#include "deploy/machine/setup/managed_files.h"
+#include "deploy/machine/system/k3s_settings.h"
 #include "shim/base/user_path.h"
 #include "shim/pair/two_slot_file.h"
 #include "shim/store/files/datadir.h"

@@ -11,7 +11,7 @@
 #include "shim/store/files/seen.h"
 #include "shim/store/files/users_copy.h"
 #include "shim/store/wait_mark.h"
-#include "sync/ledger/identity.h"
+#include "sync/core/ledger/identity.h"
 #include "tests/lib/store_rig.h"
 #include "tests/unit/files/failing.h"
 

@@ -4,8 +4,8 @@
 #define TESTS_UNIT_FLEET_OBJECTS_H
 
 #include "shim/base/log.h"
+#include "sync/core/rules/rules.h"
 #include "sync/fleet/edit/stored.h"
-#include "sync/rules/rules.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which APIServices are delivered, and what a site does with them. */
-#include "sync/engine/review/carrier_copy.h"
+#include "sync/core/engine/review/carrier_copy.h"
+#include "sync/core/rules/api_carrier.h"
+#include "sync/core/rules/gates.h"
 #include "sync/fleet/objects/api_service.h"
-#include "sync/rules/api_carrier.h"
-#include "sync/rules/gates.h"
 #include "tests/unit/fleet/wire_objects.h"
 
 #define METRICS "metrics.k8s.io"

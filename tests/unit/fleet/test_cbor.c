@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_cbor.c - custom resources that an API server has stored as CBOR. */
+#include "sync/core/object/document.h"
 #include "sync/fleet/merge/object_merge.h"
 #include "sync/kube/object.h"
-#include "sync/object/document.h"
 #include "tests/unit/fleet/objects.h"
 
 /* The head of a short string is the character with the code 64 plus its length. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The statuses follow the source of system-upgrade-controller 0.13 to 0.20, helm-controller 0.13 to
  * 0.17, and the Gateway API. */
-#include "sync/query/health_rules.h"
+#include "sync/twin/query/health_rules.h"
 #include "tests/unit/fleet/objects.h"
 
 #define IS(type, status, reason) "{'type':'" type "','status':'" status "','reason':'" reason "'}"

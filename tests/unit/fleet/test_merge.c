@@ -4,7 +4,7 @@
 #include "sync/fleet/edit/stored_path.h"
 #include "sync/fleet/merge/object_merge.h"
 #include "sync/fleet/merge/object_update.h"
-#include "sync/query/object_health.h"
+#include "sync/twin/query/object_health.h"
 #include "tests/unit/fleet/objects.h"
 #include "tests/unit/sync/stored.h"
 

@@ -2,7 +2,7 @@
 /* test_role_policy.c - the fleet's roles depend on their admission policy.  The API server is
  * simulated. */
 #define apiserver_request fake_apiserver_request
-#include "shim/app/fleet/fleet_roles.c" /* NOLINT(bugprone-suspicious-include) */
+#include "sync/fleet/service/fleet_roles.c" /* NOLINT(bugprone-suspicious-include) */
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_validator.c - how often the fleet API server is asked for a dry run. */
-#include "shim/app/fleet/validator.h"
+#include "sync/fleet/service/validator.h"
 #include "tests/unit/fleet/objects.h"
 
 static struct validator validator;

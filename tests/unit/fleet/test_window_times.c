@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_window_times.c - when a maintenance window is open, with the time zones of the system. */
-#include "shim/app/fleet/time_zones.h"
-#include "shim/app/fleet/zone_file.h"
 #include "shim/base/small_file.h"
+#include "sync/fleet/service/time_zones.h"
+#include "sync/fleet/service/zone_file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

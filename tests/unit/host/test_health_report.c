@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_health_report.c - when a site reports its health to its hub. */
-#include "sync/engine/internal.h"
+#include "sync/core/engine/internal.h"
 #include "sync/host/internal.h"
 #include "sync/hub/etcd/state.h"
 #include "sync/hub/fleet.h"

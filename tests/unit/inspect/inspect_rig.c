@@ -5,7 +5,7 @@
 
 #include "shim/app/serve/answers.h"
 
-#include "sync/rules/gates.h"
+#include "sync/core/rules/gates.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,7 +4,7 @@
 #ifndef TESTS_UNIT_LIFECYCLE_RIG_H
 #define TESTS_UNIT_LIFECYCLE_RIG_H
 
-#include "sync/engine/key_report.h"
+#include "sync/core/engine/key_report.h"
 #include "tests/unit/inspect/inspect_rig.h"
 
 #include <setjmp.h>

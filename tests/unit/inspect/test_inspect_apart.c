@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_inspect_apart.c - berlin is a pair whose boxes write apart, and neither reaches the hub:
  * what a person decides at the box that makes way is decided at the one that leads on. */
-#include "sync/ledger/divergence_write.h"
-#include "sync/ledger/stamper.h"
+#include "sync/core/ledger/divergence_write.h"
+#include "sync/core/ledger/stamper.h"
 #include "tests/unit/inspect/inspect_rig.h"
 
 #include <setjmp.h>

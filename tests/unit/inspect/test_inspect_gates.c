@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_inspect_gates.c - what waits for a person: after a cut, deletes, Secrets; and that clients
  * work on meanwhile. */
-#include "sync/rules/gates.h"
+#include "sync/core/rules/gates.h"
 #include "tests/unit/inspect/inspect_rig.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_inspect_hub_decide.c - a hub sees what its site holds, and decides what the site allows. */
-#include "sync/engine/decision/site_holds.h"
-#include "sync/rules/gates.h"
+#include "sync/core/engine/decision/site_holds.h"
+#include "sync/core/rules/gates.h"
 #include "tests/unit/inspect/inspect_rig.h"
 
 #include <inttypes.h>

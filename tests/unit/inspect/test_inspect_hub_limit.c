@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The gate `hub-manages`, for changes that arrive in windows and in full resyncs. */
-#include "sync/rules/hub_limit.h"
-#include "sync/rules/site_secrets.h"
+#include "sync/core/rules/hub_limit.h"
+#include "sync/core/rules/site_secrets.h"
 #include "tests/unit/inspect/lifecycle_rig.h"
 
 #define LIMIT "{hub-manages: [shop, payments]}"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_inspect_journal.c - a site keeps the values that its hub supersedes, and lists each once. */
-#include "sync/engine/internal.h"
-#include "sync/engine/key_report.h"
-#include "sync/ledger/journal.h"
-#include "sync/ledger/unseen.h"
+#include "sync/core/engine/internal.h"
+#include "sync/core/engine/key_report.h"
+#include "sync/core/ledger/journal.h"
+#include "sync/core/ledger/unseen.h"
 #include "tests/unit/inspect/inspect_rig.h"
 
 #include <setjmp.h>

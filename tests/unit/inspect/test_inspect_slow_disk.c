@@ -2,7 +2,7 @@
 /* test_inspect_slow_disk.c - replication continues while a gate, a review or a recovery scans.
  *
  * The slow site reads one key in each slice, and gets one slice each second. */
-#include "sync/engine/recovery/recovery.h"
+#include "sync/core/engine/recovery/recovery.h"
 #include "tests/unit/engine/read_count.h"
 #include "tests/unit/inspect/twin_sides.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A restore, a rollback or a rejection at the hub destroys nothing at the site. */
-#include "sync/ledger/former_owners.h"
+#include "sync/core/ledger/former_owners.h"
 #include "tests/unit/inspect/lifecycle_rig.h"
 
 static char snapshot[512];

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_inspect_values.c - what people are shown: values of columns, the text form of answers. */
 #include "shim/output/out.h"
+#include "sync/core/limits.h"
 #include "sync/inspect/decode.h"
-#include "sync/limits.h"
 #include "tests/unit/sync/stored.h"
 
 #include <setjmp.h>

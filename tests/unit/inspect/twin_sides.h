@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_INSPECT_TWIN_SIDES_H
 #define TESTS_UNIT_INSPECT_TWIN_SIDES_H
 
-#include "sync/rules/site_secrets.h"
+#include "sync/core/rules/site_secrets.h"
 #include "tests/unit/inspect/lifecycle_rig.h"
 
 static inline void start_twin(const char *gates)

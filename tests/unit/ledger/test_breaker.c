@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_breaker.c - the mass-deletion breaker tracks a bounded number of folders. */
-#include "sync/ledger/breaker.h"
-#include "sync/limits.h"
+#include "sync/core/ledger/breaker.h"
+#include "sync/core/limits.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/ledger/claims.h"
+#include "sync/core/ledger/claims.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

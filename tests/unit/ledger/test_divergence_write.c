@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_divergence_write.c - what a box of a pair keeps of what it does not show, and what a
  * person puts back. */
-#include "sync/ledger/divergence_write.h"
-#include "sync/ledger/journal.h"
-#include "sync/ledger/records.h"
-#include "sync/limits.h"
+#include "sync/core/ledger/divergence_write.h"
+#include "sync/core/ledger/journal.h"
+#include "sync/core/ledger/records.h"
+#include "sync/core/limits.h"
 #include "tests/lib/store_rig.h"
 
 #include <setjmp.h>

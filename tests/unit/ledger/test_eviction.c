@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_eviction.c - which records a full store drops. */
-#include "sync/ledger/eviction.h"
+#include "sync/core/ledger/eviction.h"
 #include "tests/unit/sync/random.h"
 
 #include <setjmp.h>

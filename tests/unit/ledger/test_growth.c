@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_growth.c - which changes a hub admits, and how much of its reserve is then left. */
-#include "sync/ledger/growth.h"
+#include "sync/core/ledger/growth.h"
 
 #include "shim/base/limits.h"
 #include "sync/hub/etcd/etcd_usage.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/machine/k3s_settings.h"
-#include "shim/app/setup/managed_files.h"
+#include "deploy/machine/setup/managed_files.h"
+#include "deploy/machine/system/k3s_settings.h"
 
 #include <ftw.h>
 #include <setjmp.h>

@@ -2,9 +2,9 @@
 /* test_behind.c - clients who have not been shown all write as clients of a site that has not heard
  * of it: site 0 hides what comes in and site 1 is cut off, both write the same, and when site 1 has
  * heard of all, both know the same.  Other names for what site 0 wrote change nothing in it. */
-#include "sync/merge/behind.h"
-#include "sync/merge/meta.h"
-#include "sync/merge/rename.h"
+#include "sync/core/merge/behind.h"
+#include "sync/core/merge/meta.h"
+#include "sync/core/merge/rename.h"
 #include "tests/unit/sync/random.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The effects of changes in every encoding, and the order that follows from them. */
-#include "sync/limits.h"
-#include "sync/merge/change_order.h"
+#include "sync/core/limits.h"
+#include "sync/core/merge/change_order.h"
 #include "tests/unit/sync/fake_object.h"
 
 #include <setjmp.h>

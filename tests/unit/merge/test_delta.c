@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_delta.c - values as deltas: random ones, what an apiserver stored, damaged ones, and what a
  * status change is on the wire in all. */
-#include "sync/merge/meta.h"
-#include "sync/merge/visible.h"
-#include "sync/message/delta.h"
-#include "sync/message/message.h"
+#include "sync/core/merge/meta.h"
+#include "sync/core/merge/visible.h"
+#include "sync/core/message/delta.h"
+#include "sync/core/message/message.h"
 #include "tests/unit/sync/fake_object.h"
 #include "tests/unit/sync/stored.h"
 

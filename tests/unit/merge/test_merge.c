@@ -2,8 +2,8 @@
 /* test_merge.c - three sites write one key, meet in any order, and are compared with an oracle that
  * knows no contexts: it keeps a list of all values ever written and, for each write, which of them
  * it took away. */
-#include "sync/merge/meta.h"
-#include "sync/merge/visible.h"
+#include "sync/core/merge/meta.h"
+#include "sync/core/merge/visible.h"
 #include "tests/unit/sync/fake_object.h"
 
 #include <setjmp.h>

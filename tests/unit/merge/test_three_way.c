@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_three_way.c - merges a key that two servers changed concurrently from a common ancestor.
  * Examples and random objects show that no write is lost without a report. */
-#include "sync/merge/choice.h"
-#include "sync/merge/three_way.h"
+#include "sync/core/merge/choice.h"
+#include "sync/core/merge/three_way.h"
 #include "tests/unit/sync/fake_object.h"
 
 #include <setjmp.h>

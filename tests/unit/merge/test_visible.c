@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_visible.c - what is shown of columns that depend on each other, by example. */
-#include "sync/merge/choice.h"
-#include "sync/merge/visible.h"
+#include "sync/core/merge/choice.h"
+#include "sync/core/merge/visible.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_message.c - random messages of every kind go over the wire and back; damaged ones, larger
  * ones and those of another version. */
-#include "sync/message/message.h"
+#include "sync/core/message/message.h"
 
 #include "api/proto/sync.pb-c.h"
 #include "tests/unit/sync/random_message.h"

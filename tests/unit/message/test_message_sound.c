@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_message_sound.c - what a peer may rely on, one thing wrong at a time. */
-#include "sync/message/message.h"
+#include "sync/core/message/message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

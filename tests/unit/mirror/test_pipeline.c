@@ -2,7 +2,7 @@
 /* Where a group of a mirror's store is cut into transactions of the etcd. */
 #include "sync/mirror/commit.h"
 
-#include "sync/ledger/records.h"
+#include "sync/core/ledger/records.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_lease_merge.c - leases in the merge after a split brain, between two real stores. */
 #include "shim/pair/divergence/lease_merge.h"
-#include "sync/ledger/divergence_write.h"
+#include "sync/core/ledger/divergence_write.h"
 #include "tests/lib/store_rig.h"
 
 #include <setjmp.h>

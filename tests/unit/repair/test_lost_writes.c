@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_lost_writes.c - which writes leave the vector after a repair, and which become doubted. */
 #include "shim/app/repair/write_evidence.h"
-#include "sync/ledger/loss_record.h"
+#include "sync/core/ledger/loss_record.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

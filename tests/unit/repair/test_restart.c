@@ -11,8 +11,8 @@
 #include "shim/store/db/schema.h"
 #include "shim/store/db/wal_index.h"
 #include "shim/store/files/users_copy.h"
+#include "sync/core/rules/heartbeat.h"
 #include "sync/kube/takeover_guard.h"
-#include "sync/rules/heartbeat.h"
 
 #include <endian.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_heartbeat.c - which puts `light-writes` may defer. */
-#include "sync/rules/heartbeat.h"
+#include "sync/core/rules/heartbeat.h"
 #include "tests/unit/sync/stored.h"
 
 #include <setjmp.h>

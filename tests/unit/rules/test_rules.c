@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_rules.c - the built-in tables row by row, rule files, hashes, explanations. */
-#include "sync/rules/internal.h"
+#include "sync/core/rules/internal.h"
 #include "tests/unit/sync/random.h"
 
 #include <setjmp.h>

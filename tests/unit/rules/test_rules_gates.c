@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_rules_gates.c - the gates of a rule file; names of kinds. */
-#include "sync/rules/gates.h"
-#include "sync/rules/internal.h"
-#include "sync/rules/kind.h"
+#include "sync/core/rules/gates.h"
+#include "sync/core/rules/internal.h"
+#include "sync/core/rules/kind.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

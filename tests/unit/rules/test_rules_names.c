@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_rules_names.c - what people call things in a rule file: understood, or questioned. */
-#include "sync/rules/internal.h"
-#include "sync/rules/kind.h"
-#include "sync/rules/warnings.h"
+#include "sync/core/rules/internal.h"
+#include "sync/core/rules/kind.h"
+#include "sync/core/rules/warnings.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_rules_policy.c - who wins: sites that write one key, meet and look at it through a table. */
-#include "sync/rules/hold.h"
-#include "sync/rules/rules.h"
+#include "sync/core/rules/hold.h"
+#include "sync/core/rules/rules.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

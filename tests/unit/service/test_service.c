@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_service.c - the node ports and cluster IPs of a stored Service. */
-#include "sync/codec/service.h"
+#include "sync/core/codec/service.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

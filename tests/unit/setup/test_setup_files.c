@@ -3,9 +3,9 @@
  * the machine's own files. */
 #define host_file_read fake_host_file_read
 #define limit_read fake_limit_read
-#include "shim/app/machine/upgrade_source.h"
-#include "shim/app/setup/site_options.c" /* NOLINT(bugprone-suspicious-include) */
-#include "shim/app/setup/upgrade_consent.h"
+#include "deploy/machine/setup/site_options.c" /* NOLINT(bugprone-suspicious-include) */
+#include "deploy/machine/setup/upgrade_consent.h"
+#include "deploy/machine/system/upgrade_source.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

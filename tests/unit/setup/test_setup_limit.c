@@ -6,7 +6,7 @@
 #define kedge_step_run fake_kedge_step_run
 #define managed_files_check fake_managed_files_check
 #define markers_is_replacing fake_markers_is_replacing
-#include "shim/app/setup/limit_steps.c" /* NOLINT(bugprone-suspicious-include) */
+#include "deploy/machine/setup/limit_steps.c" /* NOLINT(bugprone-suspicious-include) */
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,9 +6,9 @@
 #define small_file_read fake_small_file_read
 #define unit_note_change fake_unit_note_change
 #define user_path_exists fake_user_path_exists
-#include "shim/app/setup/k3s_token.c"	    /* NOLINT(bugprone-suspicious-include) */
-#include "shim/app/setup/pair_steps.c"	    /* NOLINT(bugprone-suspicious-include) */
-#include "shim/app/setup/upgrade_consent.c" /* NOLINT(bugprone-suspicious-include) */
+#include "deploy/machine/setup/k3s_token.c"	  /* NOLINT(bugprone-suspicious-include) */
+#include "deploy/machine/setup/pair_steps.c"	  /* NOLINT(bugprone-suspicious-include) */
+#include "deploy/machine/setup/upgrade_consent.c" /* NOLINT(bugprone-suspicious-include) */
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_oracle.c - what the simulator judges by: small histories whose outcome is plain. */
-#include "sync/codec/object.h"
+#include "sync/core/codec/object.h"
 #include "tests/sim/chance.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/thing.h"

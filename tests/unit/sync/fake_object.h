@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* fake_object.h - random Kubernetes objects as plain trees, and their encodings, written without
- * any code of sync/codec.  Children of structs are declared in the order of their field numbers,
- * which is also the order that JSON of Go's structs has here. */
+ * any code of sync/core/codec.  Children of structs are declared in the order of their field
+ * numbers, which is also the order that JSON of Go's structs has here. */
 #ifndef TESTS_UNIT_SYNC_FAKE_OBJECT_H
 #define TESTS_UNIT_SYNC_FAKE_OBJECT_H
 

@@ -4,7 +4,7 @@
 #ifndef TESTS_UNIT_SYNC_RANDOM_MESSAGE_H
 #define TESTS_UNIT_SYNC_RANDOM_MESSAGE_H
 
-#include "sync/message/message.h"
+#include "sync/core/message/message.h"
 #include "tests/unit/sync/random.h"
 
 #include <assert.h>

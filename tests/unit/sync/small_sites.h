@@ -4,7 +4,7 @@
 #ifndef TESTS_UNIT_SYNC_SMALL_SITES_H
 #define TESTS_UNIT_SYNC_SMALL_SITES_H
 
-#include "sync/merge/visible.h"
+#include "sync/core/merge/visible.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_causal.c - vectors against plain bit sets, their bytes, and the hybrid clock. */
-#include "sync/causal/hlc.h"
-#include "sync/causal/vector.h"
+#include "sync/core/causal/hlc.h"
+#include "sync/core/causal/vector.h"
 #include "tests/unit/sync/random.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_codec.c - objects cut into columns and put together again. */
-#include "sync/codec/object.h"
-#include "sync/limits.h"
+#include "sync/core/codec/object.h"
+#include "sync/core/limits.h"
 #include "tests/unit/sync/fake_object.h"
 #include "tests/unit/sync/stored.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_kube.c - objects that kedge writes for apiservers; twin.sh shows them to a real one. */
 #include "shim/base/limits.h"
-#include "sync/codec/object.h"
+#include "sync/core/codec/object.h"
 #include "sync/kube/event.h"
 #include "sync/kube/site_card.h"
 

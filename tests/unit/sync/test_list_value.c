@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The list of sites in an etcd: a short one is the text that it always was, a long one fits. */
+#include "sync/core/limits.h"
 #include "sync/hub/etcd/list_value.h"
-#include "sync/limits.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

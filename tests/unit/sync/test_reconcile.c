@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_reconcile.c - two sets of keys are compared; what is found is compared with what is. */
-#include "sync/limits.h"
-#include "sync/reconcile/reconcile.h"
-#include "sync/wire.h"
+#include "sync/core/limits.h"
+#include "sync/core/reconcile/reconcile.h"
+#include "sync/core/wire.h"
 #include "tests/unit/sync/random.h"
 
 #include <setjmp.h>

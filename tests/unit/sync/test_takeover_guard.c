@@ -2,8 +2,8 @@
 /* test_takeover_guard.c - who may change a Lease after a crash has lost deferred renewals. */
 #include "sync/kube/takeover_guard.h"
 
-#include "sync/codec/classify.h"
-#include "sync/rules/heartbeat.h"
+#include "sync/core/codec/classify.h"
+#include "sync/core/rules/heartbeat.h"
 #include "tests/lib/store_rig.h"
 #include "tests/unit/sync/stored.h"
 

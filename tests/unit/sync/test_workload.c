@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The merge of two specs.  tests/sync/edits has the same in protobuf, from a real API server. */
-#include "sync/codec/workload.h"
+#include "sync/core/codec/workload.h"
 
-#include "sync/limits.h"
+#include "sync/core/limits.h"
 #include "tests/unit/sync/random.h"
 #include "tests/unit/sync/stored.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_command_api.c - only the API server can run fleet commands in the name of a user. */
 #define command_execute fake_command_execute
-#include "shim/app/fleet/command_api.c" /* NOLINT(bugprone-suspicious-include) */
 #include "shim/base/x509_build.h"
+#include "sync/fleet/service/command_api.c" /* NOLINT(bugprone-suspicious-include) */
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The requests of remote fleet commands. */
-#include "shim/app/fleet/command_route.h"
+#include "sync/fleet/service/command_route.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

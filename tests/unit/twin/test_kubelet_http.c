@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/twin/kubelet_http.h"
+#include "sync/twin/apiserver/kubelet_http.h"
 
 #include <jansson.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/twin/ping_filter.h"
+#include "sync/twin/apiserver/ping_filter.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/twin/site_response.h"
+#include "sync/twin/apiserver/site_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

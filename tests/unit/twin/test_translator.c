@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/twin/translator.h"
+#include "sync/twin/apiserver/translator.h"
 
-#include "shim/app/twin/kubelet_http.h"
+#include "sync/twin/apiserver/kubelet_http.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/upgrade/status.h"
+#include "deploy/machine/upgrade/status.h"
 #include "shim/base/utf8.h"
 
 #include <setjmp.h>

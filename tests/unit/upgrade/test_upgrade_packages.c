@@ -4,7 +4,7 @@
 #define unlink fake_unlink
 #define upgrade_spawn fake_upgrade_spawn
 #define upgrade_write_file fake_upgrade_write_file
-#include "shim/app/upgrade/packages.c" /* NOLINT(bugprone-suspicious-include) */
+#include "deploy/machine/upgrade/packages.c" /* NOLINT(bugprone-suspicious-include) */
 
 #include <setjmp.h>
 #include <stdarg.h>

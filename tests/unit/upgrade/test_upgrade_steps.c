@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs the agent on a simulated site.  The simulation asserts the safety rules in every test. */
-#include "shim/app/upgrade/status.h"
-#include "shim/app/upgrade/steps.h"
-#include "sync/object/object_json.h"
+#include "deploy/machine/upgrade/status.h"
+#include "deploy/machine/upgrade/steps.h"
+#include "sync/core/object/object_json.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

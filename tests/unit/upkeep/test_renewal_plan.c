@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "shim/app/upkeep/renewal_plan.h"
+#include "deploy/machine/upkeep/renewal_plan.h"
 #include "shim/base/thresholds.h"
 
 #include <setjmp.h>

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* entry.h - a key of the log as an entry of a window or a page, and as what comparisons hash.
+ *
+ * Rows name their key also where it is not live.
+ * Ownership: what is made is in the arena, and points into the row.
+ * Threads: the engine's.  Errors: NOMEM and what a stored state that cannot be read gives. */
+#ifndef SYNC_CORE_ENGINE_ENTRY_H
+#define SYNC_CORE_ENGINE_ENTRY_H
+
+#include "sync/core/engine/engine.h"
+#include "sync/core/ledger/claims.h"
+#include "sync/core/ledger/key.h"
+#include "sync/core/reconcile/sequence.h"
+
+/* Returns about how much of a message the entry takes. */
+static inline size_t entry_bytes(const struct entry *entry)
+{
+	return entry->key.size + entry->meta.size + entry->value.size;
+}
+
+/* The same, but a deletion counts nothing. */
+static inline size_t entry_live_bytes(const struct entry *entry)
+{
+	return entry->meta.size ? entry_bytes(entry) : 0;
+}
+
+#define ROW_OVERHEAD_BYTES 64
+
+/* Returns about how much room a deletion takes until it is compacted. */
+static inline size_t tombstone_bytes(struct bytes key)
+{
+	return key.size + ROW_OVERHEAD_BYTES;
+}
+
+/* The counterpart of entry_live_bytes() for a stored row. */
+static inline size_t row_bytes(struct bytes key, const struct apply_row *row)
+{
+	return row->live ? key.size + row->meta.size + row->kv.value.size : row->meta.size;
+}
+
+/* Fills meta, live, value, digest and claims; touches stay the caller's. */
+enum err entry_make(const struct engine *engine, const struct claims *claims,
+		    const struct apply_row *row, struct arena *arena, struct entry *ret_entry);
+/* The claims that entries name, with vectors of their own. */
+enum err entry_claims(const struct claims *known, const struct entry *entries, size_t count,
+		      struct arena *arena, struct claim **ret_claims, size_t *ret_count);
+/* What two sites compare of a key: its state, and which of these claims it has. */
+enum err entry_hash(const struct engine *engine, const struct claims *counted,
+		    const struct apply_row *row, struct arena *arena, struct state_hash *ret_hash);
+
+#endif
