@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import threading
 import time
 
 from rig import BOOTSTRAP, HERE, HUB, MADE_AT, MEMBERS, TWIN_EVENT, WITNESS, Rig, abridged, config_map, data_of
@@ -45,7 +46,7 @@ def query(server, statement, *parameters):
 
 
 def file_identity(path):
-    inode, birth = subprocess.check_output(["env", "-u", "LD_PRELOAD", "stat", "-c", "%i %.9W", path], text=True).split()
+    inode, birth = subprocess.check_output(["stat", "-c", "%i %.9W", path], text=True).split()
     return [int(inode), *map(int, birth.split("."))]
 
 
@@ -290,7 +291,10 @@ def interrupt(rig, receiver, progress):
     def has_begun():
         with contextlib.suppress(sqlite3.OperationalError):  # The database is locked, or does not exist yet.
             return progress() >= 5
-    receiver.start()
+    if rig.members:
+        threading.Timer(0.1, receiver.must, ["resume"]).start()
+    else:
+        receiver.start()
     for _ in range(STEPS_MAX):
         freeze(receiver.process)
         if has_begun():
@@ -323,6 +327,12 @@ def resync(place, name, side, *machines):
     rig = Maker(place, "hub", *machines)
     rig.join()
     other = "hub" if side == "site" else "site"
+    if rig.members:
+        rig.stop()
+        rig.start()
+        rig.site.must("pause")
+        rig.hub.stop()
+        rig.start(rig.hub, linked=True)
     receiver, (store, prefix) = rig.site if side == "site" else rig.hub, rig.sides()[side]
     if side == "hub":
         rig.hub.stop()
@@ -340,7 +350,9 @@ def resync(place, name, side, *machines):
             return count_staged(store)
         return query(store, "SELECT count(DISTINCT key) FROM log WHERE instr(key, ?)", PREFIX.encode())[0][0]
     interrupt(rig, receiver, progress)
+    rig.stop()
     rig.start()
+    store, _ = rig.sides()[side]  # The other member of a pair may lead now.
     if MAKES_CLAIMS:
         deleted, edited, deleted_by_sender, *rig.record["arrived"] = arrived()
         rig.delete(side, deleted)
@@ -359,7 +371,8 @@ def resync(place, name, side, *machines):
     if MAKES_CLAIMS and store is rig.etcd:
         require_claims(rig, store)
     elif MAKES_CLAIMS:
-        require_claims(rig, store, prefix + PREFIX + deleted, prefix + PREFIX + edited)
+        for server in rig.members or [store]:
+            require_claims(rig, server, prefix + PREFIX + deleted, prefix + PREFIX + edited)
     else:
         require("objects are staged", count_staged(store))
     rig.save(name)
@@ -424,6 +437,7 @@ SETS = {
     "resync-site": ("resync:resync-site:site:shop", True),
     "resync-twin": ("resync:resync-twin:hub:shop", True),
     "resync-etcd": ("resync:resync-etcd:hub:shop:etcd", RELEASE >= (0, 3, 0) and MAKES_CLAIMS),
+    "resync-pair": ("resync:resync-pair:site:a:b:witness", RELEASE >= (0, 3, 0) and MAKES_CLAIMS),
     "rollback": ("rollback", True),
 }
 

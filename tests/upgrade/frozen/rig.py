@@ -7,6 +7,7 @@ import itertools
 import json
 import os
 import pathlib
+import socket
 import struct
 import subprocess
 import sys
@@ -16,7 +17,7 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parents[1] / "lib"))
 sys.path.append(str(HERE.parents[1] / "faults/unattended"))
-from checks import PATIENCE_S, happens, require  # noqa: E402
+from checks import PATIENCE_S, Failed, require  # noqa: E402
 from machines import PREFIX, ROOT, TWIN, Member, Witness, etcd_programs  # noqa: E402
 
 MADE_AT = 1788220800  # 2026-09-01, the date at which the generator runs each release
@@ -40,8 +41,21 @@ def preload_library():
 
 
 def wait(what, condition, detail=lambda: ""):
-    if not happens(condition, PATIENCE_S, 0.05):
-        require(f"{what} {detail()}", False)
+    """Like checks.eventually(), but the pauses begin short and grow, because the test waits thousands of times."""
+    deadline, pause_s = time.monotonic() + PATIENCE_S, 0.02
+    while time.monotonic() < deadline:
+        with contextlib.suppress(OSError):
+            if condition():
+                return
+        time.sleep(pause_s)
+        pause_s = min(1.5 * pause_s, 0.5)
+    raise Failed(f"{what} {detail()}")
+
+
+def answers(server):
+    """The control socket accepts connections. This costs less than a command."""
+    with socket.socket(socket.AF_UNIX) as connection:
+        return connection.connect_ex(server.directory.name + "/kedge.sock") == 0
 
 
 def text(encoded):
@@ -75,10 +89,11 @@ def data_of(response, prefix):
 class Rig:
     """The servers of one data set: "single", or a "hub" with the site "shop" or with the pair "a" and "b".
 
-    A hub may have an "etcd", and a pair has a "witness". A rig changes the environment of its process."""
+    A hub may have an "etcd", and a pair has a "witness". A rig needs a process of its own."""
 
     def __init__(self, place, names, date, twin=TWIN):
         self.place, self.twin = place, twin
+        os.chdir(place.directory)  # The full path of a control socket may be too long for connect().
         addresses = (f"127.0.0.1:{port}" for port in itertools.count(20000))
         place.new_address = lambda: next(addresses)
         (place.directory / "clocks").write_bytes(struct.pack("=3q", date - int(time.time()), 0, 0))
@@ -106,7 +121,8 @@ class Rig:
     def start_etcd(self):
         url, peer = "http://" + self.etcd.address, "http://" + ETCD_PEER
         self.etcd.spawn("--listen-client-urls", url, "--advertise-client-urls", url, "--listen-peer-urls", peer,
-                        "--log-level", "error", "--unsafe-no-fsync", "--heartbeat-interval=10", "--election-timeout=100")
+                        "--log-level", "error", "--unsafe-no-fsync",
+                        "--heartbeat-interval=10", "--election-timeout=100")  # for a quick start
         wait("etcd starts", self.etcd.revision)
 
     def start(self, *servers, linked=False):
@@ -117,7 +133,7 @@ class Rig:
         for machine in servers or sorted(self.machines(), key=lambda one: one not in (self.witness, self.hub)):
             machine.start()
             if machine is not self.witness:
-                wait(f"{machine.directory.name} starts", lambda: not machine.is_running() or self.status(machine))
+                wait(f"{machine.directory.name} starts", lambda: not machine.is_running() or answers(machine))
                 require(f"{machine.directory.name} runs", machine.is_running())
         if self.members and not servers:
             self.find_leader()

@@ -18,7 +18,7 @@ import urllib.request
 from rig import BOOTSTRAP, HERE, MADE_AT, TWIN_EVENT, Rig, abridged, config_map, preload_library, rows, text, wait
 from checks import require
 from fleet import Fleet
-from machines import HTTP, KEDGE, PREFIX, TWIN, Member, encode, in_namespaces, old_program, run_all
+from machines import HTTP, KEDGE, PREFIX, TWIN, Machine, Member, encode, in_namespaces, old_program, run_all
 
 DAY_S = 86400
 REVISION_JUMP = 1000  # A server that takes its data for a restored copy skips more revisions than this.
@@ -131,6 +131,8 @@ def check_keys(data, server, served, token=""):
     require(f"{data.who(server)} continues at its revision: {header}, {served['header']}",
             0 <= header["revision"] - served["header"]["revision"] < REVISION_JUMP)
     for field in {"cluster_id", "member_id"} & served["header"].keys():
+        if field == "member_id" and server in data.members:  # Either member may lead.
+            continue
         require_equal(f"{data.who(server)} keeps its {field}", header[field], served["header"][field])
 
 
@@ -225,17 +227,19 @@ def connect(data):
 
 def edit_arrived(data):
     """The claims must also count for writes after the upgrade."""
-    side = "site" if data.name == "resync-site" else "hub"
+    side = "site" if data.name in ("resync-site", "resync-pair") else "hub"
     deleted, edited, *_ = data.record["arrived"]
     data.delete(side, deleted)
     data.put(side, edited, a="edited after the upgrade")
 
 
 def finish_work(data):
-    """Takes the value that only the sync state has, approves one held deletion, and rejects the other."""
+    """Takes the values that only the sync state and the journal have, and decides on the held deletions."""
     hidden, writer = ("hub", "hub") if data.expected["conflict"]["a"] == "site" else ("site", "shop")
     data.site.must("conflicts", "resolve", "configmaps/shop/conflict", "--take", writer)
-    data.expected["conflict"]["a"] = hidden
+    lost, = (entry["id"] for entry in data.listed(data.site, "conflicts") if entry["key"].endswith("/resolved"))
+    data.site.must("conflicts", "restore", str(lost))
+    data.expected["conflict"]["a"] = data.expected["resolved"]["a"] = hidden
     for verb, name in ("approve", "approved"), ("reject", "rejected"):
         require("a held deletion has no effect", data.value("site", "/registry/namespaces/" + name) == "kept")
         data.site.must("pending", verb, "namespaces/" + name)
@@ -250,19 +254,22 @@ def finish_work(data):
             state != "open" for _, state in data.conflicts(server)))
 
 
-def deliver(data, release):
+class RecordedFleet(Fleet):
+    """A controller for the Placement in the data, whose second release has reached the site."""
+
+    def __init__(self, data):
+        Machine.__init__(self, data.place, "fleet")
+        self.hub, self.url, self.program, self.release = data.hub, "http://" + data.hub.address, data.hub.program, "2"
+
+
+def deliver(data):
     """Only the stored revision and the receipt say that the ConfigMap of the previous release has to go."""
-    def settings():
-        return rows(read(data.site, PREFIX + "settings-"))
-    controller, before = Fleet.__new__(Fleet), settings()
-    super(Fleet, controller).__init__(data.place, "fleet")  # Fleet() would create the Placement again.
-    controller.hub, controller.url, controller.release = data.hub, "http://" + data.hub.address, str(release - 1)
-    controller.program = data.hub.program
+    controller, before = RecordedFleet(data), rows(read(data.site, PREFIX + "settings-"))
     controller.start()
-    controller.roll_out(release)
+    controller.roll_out(3)
     wait("the next release reaches the site", lambda: controller.has_reached([data.site]), controller.status)
     controller.stop()
-    require_equal("the unchanged objects were not written again", settings(), before)
+    require_equal("the unchanged objects were not written again", rows(read(data.site, PREFIX + "settings-")), before)
 
 
 def check_linked(data, program, successor):
@@ -273,7 +280,7 @@ def check_linked(data, program, successor):
         edit_arrived(data)
     connect(data)
     if data.name == "fleet":
-        deliver(data, 3)
+        deliver(data)
     else:
         if data.name == "rollback":  # It would undo a write at the hub.
             wait("the rollback ends", lambda: data.config_maps(read)["hub"] == data.expected and data.is_even(),
