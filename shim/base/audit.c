@@ -5,6 +5,7 @@
 #include "shim/base/buffer.h"
 #include "shim/base/log.h"
 #include "shim/base/small_file.h"
+#include "shim/base/time_text.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -112,15 +113,6 @@ static void give_to_owner(const char *data_dir, int fd)
 			  "missing from the audit log");
 }
 
-static void now_text(char text[32])
-{
-	time_t now = time(NULL);
-	struct tm parts;
-
-	gmtime_r(&now, &parts);
-	strftime(text, 32, "%Y-%m-%dT%H:%M:%SZ", &parts);
-}
-
 static bool add_text(struct buffer *left, const char *text)
 {
 	return buffer_append(left, bytes_of(text ? text : "", (text ? strlen(text) : 0) + 1));
@@ -128,10 +120,10 @@ static bool add_text(struct buffer *left, const char *text)
 
 bool audit_encode(const struct audit_entry *entry, struct buffer *out)
 {
-	char user[AUDIT_USER_BYTES], now[32];
+	char user[AUDIT_USER_BYTES], now[TIME_TEXT_BYTES];
 
 	audit_user(getuid(), getpid(), user);
-	now_text(now);
+	time_print(time(NULL), now);
 	return add_text(out, MARK) && add_text(out, now) && add_text(out, entry->verb) &&
 	       buffer_append(out, entry->object) && add_text(out, "") &&
 	       add_text(out, entry->user ? entry->user : user) && add_text(out, entry->result) &&

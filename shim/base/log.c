@@ -4,6 +4,7 @@
 #include "shim/base/limits.h"
 #include "shim/base/log_writer.h"
 #include "shim/base/plain.h"
+#include "shim/base/time_text.h"
 
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -84,13 +85,11 @@ static void line_add_field(struct line *line, const char *before, const struct l
 static void line_add_time(struct line *line)
 {
 	struct timespec now;
-	struct tm parts;
-	char text[40];
+	char text[TIME_TEXT_BYTES];
 
 	clock_gettime(CLOCK_REALTIME, &now);
-	gmtime_r(&now.tv_sec, &parts);
-	strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
-	line_add(line, "%s.%06ldZ", text, now.tv_nsec / 1000);
+	time_format(now.tv_sec, (int)(now.tv_nsec / 1000), text);
+	line_add(line, "%s", text);
 }
 
 /* etcd's caller is the last folder and the file: "store/writer.c:120". */

@@ -2,13 +2,13 @@
 #include "shim/output/out.h"
 
 #include "shim/base/plain.h"
+#include "shim/base/time_text.h"
 #include "shim/base/utf8.h"
 #include "shim/output/print.h"
 
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <time.h>
 
 static void init(struct out *out, json_t *answer, bool is_compact)
 {
@@ -135,14 +135,10 @@ void out_truth(struct out *out, const char *name, bool truth)
 
 void out_time(struct out *out, const char *name, int64_t wall_ms)
 {
-	time_t seconds = wall_ms / 1000;
-	char text[40];
-	struct tm parts;
+	char text[TIME_TEXT_BYTES];
 
-	if (!wall_ms || !gmtime_r(&seconds, &parts) ||
-	    !strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &parts))
-		return;
-	out_bytes(out, name, bytes_of_string(text));
+	if (wall_ms && time_format(wall_ms / 1000, TIME_NO_FRACTION, text))
+		out_bytes(out, name, bytes_of_string(text));
 }
 
 /* --- printing --------------------------------------------------------------------------------- */

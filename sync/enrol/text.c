@@ -5,7 +5,6 @@
 
 #include <assert.h>
 #include <stdio.h>
-#include <time.h>
 
 #define HEX_BYTES_MAX 32 /* keys and digests */
 
@@ -73,16 +72,6 @@ bool take_hex(struct bytes text, uint8_t *to, size_t size)
 
 /* --- times and profiles ----------------------------------------------------------------------- */
 
-const char *time_print(int64_t time_s, char ret_text[TIME_TEXT_BYTES])
-{
-	time_t time = (time_t)time_s;
-	struct tm parts = {0};
-
-	gmtime_r(&time, &parts);
-	strftime(ret_text, TIME_TEXT_BYTES, "%Y-%m-%dT%H:%M:%SZ", &parts);
-	return ret_text;
-}
-
 bool put_time(struct buffer *text, const char *name, int64_t time_s)
 {
 	char words[TIME_TEXT_BYTES];
@@ -93,15 +82,9 @@ bool put_time(struct buffer *text, const char *name, int64_t time_s)
 bool take_time(struct bytes text, int64_t *ret_time_s)
 {
 	char copy[TIME_TEXT_BYTES], again[TIME_TEXT_BYTES];
-	struct tm parts = {0};
-	const char *end;
 
-	if (!take_text(text, copy, sizeof(copy)))
+	if (!take_text(text, copy, sizeof(copy)) || !time_parse(copy, ret_time_s))
 		return false;
-	end = strptime(copy, "%Y-%m-%dT%H:%M:%SZ", &parts);
-	if (!end || *end)
-		return false;
-	*ret_time_s = timegm(&parts);
 	/* The 31st of February is no day. */
 	time_print(*ret_time_s, again);
 	return *ret_time_s > 0 && !strcmp(copy, again);

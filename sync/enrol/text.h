@@ -7,9 +7,8 @@
 #define SYNC_ENROL_TEXT_H
 
 #include "shim/base/buffer.h"
+#include "shim/base/time_text.h"
 #include "sync/core/rules/rules.h"
-
-#define TIME_TEXT_BYTES 32
 
 /* Cuts the next line off, without its newline and the white space around it; false at the end. */
 bool line_next(struct bytes *text, struct bytes *ret_line);
@@ -19,8 +18,6 @@ bool line_split(struct bytes line, struct bytes *ret_name, struct bytes *ret_val
 bool take_text(struct bytes text, char *to, size_t to_bytes); /* ends it with NUL */
 bool put_hex(struct buffer *text, const char *name, struct bytes value);
 bool take_hex(struct bytes text, uint8_t *to, size_t size);
-/* UTC, as in 2026-11-26T09:52:24Z; gives the text. */
-const char *time_print(int64_t time_s, char ret_text[TIME_TEXT_BYTES]);
 bool put_time(struct buffer *text, const char *name, int64_t time_s);
 bool take_time(struct bytes text, int64_t *ret_time_s);
 bool take_profile(struct bytes text, enum rules_profile *ret_profile);

@@ -3,9 +3,8 @@
 
 #include "shim/base/clock.h"
 #include "shim/base/slice.h"
+#include "shim/base/time_text.h"
 #include "sync/core/engine/decision/site_holds.h"
-
-#include <time.h>
 
 static void copy_safely(char *to, size_t capacity, struct bytes text)
 {
@@ -76,14 +75,14 @@ void held_summary_read(const json_t *row, struct held_summary *ret_summary)
 {
 	const json_t *holds = json_object_get(row, "site-holds");
 	const char *reported = json_string_value(json_object_get(holds, "reported"));
-	struct tm parts = {0};
+	int64_t reported_s;
 
 	*ret_summary = (struct held_summary){
 		.count = json_integer_value(json_object_get(holds, "count")),
 		.set_count = json_integer_value(json_object_get(holds, "key-count")),
 	};
-	if (reported && strptime(reported, "%Y-%m-%dT%H:%M:%S", &parts))
-		ret_summary->reported_ms = (int64_t)timegm(&parts) * MS_PER_SECOND;
+	if (time_parse(reported, &reported_s))
+		ret_summary->reported_ms = reported_s * MS_PER_SECOND;
 	copy_safely(ret_summary->key, sizeof(ret_summary->key), text_of(holds, "key"));
 	copy_safely(ret_summary->reason, sizeof(ret_summary->reason), text_of(holds, "reason"));
 	copy_safely(ret_summary->why, sizeof(ret_summary->why), text_of(holds, "why"));

@@ -4,7 +4,6 @@
 #include "sync/core/object/document.h"
 
 #include <stdio.h>
-#include <time.h>
 
 void kube_uid(const uint8_t random[16], char ret_uid[KUBE_UID_BYTES])
 {
@@ -24,12 +23,7 @@ void kube_uid(const uint8_t random[16], char ret_uid[KUBE_UID_BYTES])
 
 void kube_time(int64_t wall_ms, char ret_time[KUBE_TIME_BYTES])
 {
-	time_t at = wall_ms / 1000;
-	struct tm parts;
-
-	if (!gmtime_r(&at, &parts) ||
-	    !strftime(ret_time, KUBE_TIME_BYTES, "%Y-%m-%dT%H:%M:%SZ", &parts))
-		snprintf(ret_time, KUBE_TIME_BYTES, "1970-01-01T00:00:00Z");
+	time_print(wall_ms / 1000, ret_time);
 }
 
 json_t *kube_object(struct bytes old, const char *name, const struct kube_birth *birth)

@@ -12,12 +12,13 @@
 
 #include "shim/base/buffer.h"
 #include "shim/base/err.h"
+#include "shim/base/time_text.h"
 
 #include <jansson.h>
 #include <stdint.h>
 
 #define KUBE_UID_BYTES 37  /* 8-4-4-4-12 and a zero */
-#define KUBE_TIME_BYTES 21 /* RFC 3339, in UTC and whole seconds, and a zero */
+#define KUBE_TIME_BYTES TIME_TEXT_BYTES
 
 /* What a new object is born with. */
 struct kube_birth {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* undelete_select.c - finds the entries that `kedge undelete` restores. */
+#include "shim/base/time_text.h"
 #include "sync/core/engine/gate/survey.h"
 #include "sync/core/ledger/kept_volume.h"
-#include "sync/twin/query/columns.h"
 #include "sync/undo/undelete_internal.h"
 
 #include <ctype.h>
@@ -156,7 +156,7 @@ static int64_t time_of(struct bytes value, const char *path)
 	json_t *json = stored_json(value);
 	int64_t seconds = 0;
 
-	columns_read_time(object_json_text(json, path), &seconds);
+	time_parse(object_json_text(json, path), &seconds);
 	json_decref(json);
 	return seconds * MS_PER_SECOND;
 }

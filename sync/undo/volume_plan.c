@@ -3,8 +3,8 @@
  *
  * A term counts the server's running time, so no wrong clock can shorten it.  The annotation only
  * reports when the term will end. */
+#include "shim/base/time_text.h"
 #include "sync/kube/object.h"
-#include "sync/twin/query/columns.h"
 #include "sync/undo/keeper_internal.h"
 #include "sync/undo/object_edit.h"
 
@@ -37,7 +37,7 @@ static int64_t term_ms(const struct keeper_round *round, const struct volume_vie
 	int64_t max_ms = round->keeper->config.term_ms_max, created_s, age_ms = -1;
 	json_t *json = stored_json(view->value);
 
-	if (columns_read_time(object_json_text(json, "metadata.creationTimestamp"), &created_s))
+	if (time_parse(object_json_text(json, "metadata.creationTimestamp"), &created_s))
 		age_ms = round->wall_ms - created_s * MS_PER_SECOND;
 	json_decref(json);
 	max_ms = max_ms ? max_ms : TERM_MS_DEFAULT;
@@ -91,7 +91,7 @@ static struct volume_plan keep(struct keeper_round *round, const struct volume_v
 
 	record->marks = 0;
 	/* A text that is no time, such as "forever", counts as a term without an end. */
-	if (text.size && !columns_read_time((const char *)text.data, &until_s) && !is_due &&
+	if (text.size && !time_parse((const char *)text.data, &until_s) && !is_due &&
 	    !view->why_freed)
 		return plan;
 	if (!has_term(round, record) || (!text.size && view->is_refused)) {

@@ -3,6 +3,7 @@
 
 #include "shim/base/limits.h"
 #include "shim/base/plain.h"
+#include "shim/base/time_text.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -10,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define CHART_HEIGHT 40
 
@@ -105,10 +105,9 @@ void html_number(struct html *html, int64_t number)
 
 static int64_t seconds_of(const json_t *time)
 {
-	const char *text = json_string_value(time);
-	struct tm parts = {0};
+	int64_t seconds;
 
-	return text && strptime(text, "%Y-%m-%dT%H:%M:%SZ", &parts) ? timegm(&parts) : 0;
+	return time_parse(json_string_value(time), &seconds) ? seconds : 0;
 }
 
 void html_since(struct html *html, const json_t *then, const json_t *now)

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/codec/condition.h"
 
+#include "shim/base/time_text.h"
 #include "sync/core/codec/format.h"
 #include "sync/core/limits.h"
 
-#include <time.h>
-
 #define FIELD_BYTES_MAX KIB /* one field; texts for people are shorter */
 #define CONDITION_BYTES_MAX (64 * KIB)
-#define TIME_TEXT_BYTES 32
 
 enum { STATUS = 2, TRANSITION = 4, REASON = 5, MESSAGE = 6 }; /* protobuf's numbers */
 
@@ -83,9 +81,7 @@ static bool set_time(struct replacing *replacing, int64_t seconds)
 	static const uint8_t seconds_tag = 0x08, nanos[] = {0x10, 0};
 	struct buffer buffer = BUFFER_INIT(FIELD_BYTES_MAX);
 	char text[TIME_TEXT_BYTES];
-	time_t at = (time_t)seconds;
 	struct bytes value;
-	struct tm tm;
 	bool ok;
 
 	if (replacing->format->format == OBJECT_PROTO) {
@@ -93,8 +89,7 @@ static bool set_time(struct replacing *replacing, int64_t seconds)
 		     wire_put_number(&buffer, (uint64_t)seconds) &&
 		     buffer_append(&buffer, bytes_of(nanos, sizeof(nanos)));
 	} else {
-		strftime(text, sizeof(text), "\"%Y-%m-%dT%H:%M:%SZ\"", gmtime_r(&at, &tm));
-		ok = buffer_append(&buffer, bytes_of_string(text));
+		ok = buffer_append_format(&buffer, "\"%s\"", time_print(seconds, text));
 	}
 	return work_keep(&replacing->work, &buffer, ok, &value) &&
 	       set(replacing, "lastTransitionTime", TRANSITION, value);

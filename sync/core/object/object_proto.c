@@ -4,11 +4,11 @@
 
 #include "api/reader.h"
 #include "shim/base/slice.h"
+#include "shim/base/time_text.h"
 #include "shim/base/utf8.h"
 #include "sync/core/object/schema.h"
 
 #include <stdio.h>
-#include <time.h>
 
 #define SMALL_FIELDS_MAX 3 /* of the messages that read_small() reads */
 #define GUESS_DEPTH_MAX 24 /* Below this depth, an unknown field is not tried as a message. */
@@ -39,20 +39,13 @@ static bool read_small(struct bytes bytes, struct field fields[SMALL_FIELDS_MAX 
 
 static json_t *time_value(const struct field *fields, bool has_microseconds)
 {
-	time_t seconds = (time_t)fields[TIME_SECONDS].value;
-	char text[48];
-	struct tm parts;
-	size_t size;
+	const int microseconds = has_microseconds ? (int)(fields[TIME_NANOS].value / 1000 % 1000000)
+						  : TIME_NO_FRACTION;
+	char text[TIME_TEXT_BYTES];
 
-	if (!gmtime_r(&seconds, &parts) || parts.tm_year < -1900 || parts.tm_year > 9999 - 1900)
+	if (!time_format((int64_t)fields[TIME_SECONDS].value, microseconds, text))
 		return NULL;
-	size = (size_t)snprintf(text, sizeof(text), "%04d", parts.tm_year + 1900);
-	size += strftime(text + size, sizeof(text) - size, "-%m-%dT%H:%M:%S", &parts);
-	if (has_microseconds)
-		size += (size_t)snprintf(text + size, sizeof(text) - size, ".%06u",
-					 (unsigned)(fields[TIME_NANOS].value / 1000 % 1000000));
-	text[size++] = 'Z';
-	return json_stringn_nocheck(text, size);
+	return json_string_nocheck(text);
 }
 
 /* Decodes a message that is a single value in JSON. */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/helm/helm_object.h"
 
+#include "shim/base/time_text.h"
 #include "sync/fleet/objects/object_kind.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 static const struct {
 	const char *name;
@@ -93,7 +93,6 @@ static enum helm_role find_role(struct workspace *work, struct bytes key,
 void helm_object_read(struct workspace *work, struct bytes key, const struct stored_object *object,
 		      struct helm_object *ret_helm)
 {
-	struct tm created = {0};
 	json_t *json;
 
 	*ret_helm = (struct helm_object){.role = find_role(work, key, object)};
@@ -103,9 +102,7 @@ void helm_object_read(struct workspace *work, struct bytes key, const struct sto
 	if (ret_helm->role == HELM_RESOURCE || ret_helm->role == HELM_UNRELATED)
 		return;
 	json = stored_json(object->value);
-	if (strptime(object_json_text(json, "metadata.creationTimestamp"), "%Y-%m-%dT%H:%M:%SZ",
-		     &created))
-		ret_helm->created_s = timegm(&created);
+	time_parse(object_json_text(json, "metadata.creationTimestamp"), &ret_helm->created_s);
 	ret_helm->is_written_by_helm = helm_object_has_manager(object, "helm");
 	if (ret_helm->role == HELM_RECORD)
 		read_record(object_json_at(json, "metadata.labels"), ret_helm);

@@ -6,6 +6,7 @@
 #include "shim/base/grow.h"
 #include "shim/base/plain.h"
 #include "shim/base/slice.h"
+#include "shim/base/time_text.h"
 #include "sync/core/object/object_json.h"
 #include "sync/enrol/name.h"
 #include "sync/etcd/ranges.h"
@@ -101,7 +102,7 @@ static void read_status(struct get_site *site, const json_t *object, int64_t now
 	for (enum card_state state = 0; state < CARD_STATES; state++)
 		if (object_json_is(object, "status.state", card_states[state]))
 			site->state = state;
-	columns_read_time(object_json_text(object, "status.lastSyncTime"), &site->last_sync_s);
+	time_parse(object_json_text(object, "status.lastSyncTime"), &site->last_sync_s);
 	site->has_partial_twin = json_is_true(object_json_at(object, "status.partialTwin"));
 	site->has_held_changes = object_json_integer(object, "status.held") > 0 ||
 				 site->state == CARD_OBJECTS_TOO_LARGE;
@@ -184,8 +185,8 @@ static bool take_fleet_object(void *context, size_t index, const struct kv *kv)
 	}
 	/* A hub forgets this time when it restarts, but the copy keeps it. */
 	if (!site->last_sync_s)
-		columns_read_time(object_json_text(object.json, "status.lastSyncTime"),
-				  &site->last_sync_s);
+		time_parse(object_json_text(object.json, "status.lastSyncTime"),
+			   &site->last_sync_s);
 	if (selector)
 		site->is_selected = label_selector_matches(
 			selector, object_json_at(object.json, "metadata.labels"));

@@ -2,6 +2,7 @@
 #include "sync/twin/query/columns.h"
 
 #include "shim/base/slice.h"
+#include "shim/base/time_text.h"
 #include "sync/core/object/object_json.h"
 #include "sync/twin/query/json_path.h"
 #include "sync/twin/query/json_print.h"
@@ -9,7 +10,6 @@
 
 #include <ctype.h>
 #include <inttypes.h>
-#include <time.h>
 
 #define MINUTE INT64_C(60)
 #define HOUR (60 * MINUTE)
@@ -105,19 +105,6 @@ void columns_fini(struct table_columns *columns)
 
 /* --- times ------------------------------------------------------------------------------------ */
 
-bool columns_read_time(const char *text, int64_t *ret_seconds)
-{
-	struct tm parts = {0};
-	const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &parts);
-	long offset;
-
-	if (!rest || !(rest = strptime(rest + strspn(rest, ".0123456789"), "%z", &parts)) || *rest)
-		return false;
-	offset = parts.tm_gmtoff;
-	*ret_seconds = (int64_t)timegm(&parts) - offset;
-	return true;
-}
-
 const char *columns_format_age(int64_t seconds, char ret_text[COLUMN_AGE_BYTES])
 {
 	static const struct age_form {
@@ -183,7 +170,7 @@ static bool write_age(struct buffer *buffer, const json_t *time, int64_t now_s)
 	char age[COLUMN_AGE_BYTES];
 	int64_t then_s;
 
-	if (!json_is_string(time) || !columns_read_time(json_string_value(time), &then_s))
+	if (!time_parse(json_string_value(time), &then_s))
 		return true;
 	return write_text(buffer, columns_format_age(now_s - then_s, age));
 }

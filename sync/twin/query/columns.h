@@ -68,8 +68,6 @@ void columns_fini(struct table_columns *columns);
 bool columns_write_cell(const struct table_column *column, const json_t *object, int64_t now_s,
 			struct buffer *buffer);
 
-/* Reads an RFC 3339 time as seconds since 1970. */
-bool columns_read_time(const char *text, int64_t *ret_seconds);
 /* Formats a duration as kubectl does in the column AGE, and returns `ret_text`. */
 const char *columns_format_age(int64_t seconds, char ret_text[COLUMN_AGE_BYTES]);
 

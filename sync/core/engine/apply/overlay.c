@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/engine/apply/overlay.h"
 
+#include "shim/base/time_text.h"
 #include "sync/core/codec/condition.h"
 #include "sync/core/engine/pass.h"
 #include "sync/core/ledger/key.h"
 
 #include <stdio.h>
-#include <time.h>
 
 #define NODES BYTES_LITERAL("/registry/minions/")
 #define NODES_END BYTES_LITERAL("/registry/minions0")
@@ -29,13 +29,12 @@ static enum err write_row(struct open_key *open, const struct bare_row *made, bo
 
 static void say_since(int64_t even_ms, char text[MESSAGE_BYTES])
 {
-	time_t at = (time_t)(even_ms / 1000);
-	struct tm tm;
+	char since[TIME_TEXT_BYTES];
 
 	if (even_ms)
-		strftime(text, MESSAGE_BYTES,
-			 "The site is disconnected from its hub; last in sync %Y-%m-%dT%H:%M:%SZ.",
-			 gmtime_r(&at, &tm));
+		snprintf(text, MESSAGE_BYTES,
+			 "The site is disconnected from its hub; last in sync %s.",
+			 time_print(even_ms / 1000, since));
 	else
 		snprintf(text, MESSAGE_BYTES,
 			 "The site is disconnected from its hub, and has not been in sync since "

@@ -2,13 +2,13 @@
 #include "sync/core/engine/review/carrier_copy.h"
 
 #include "shim/base/slice.h"
+#include "shim/base/time_text.h"
 #include "sync/core/object/document.h"
 #include "sync/core/reconcile/digest.h"
 #include "sync/core/rules/api_carrier.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #define COPY_ANNOTATION "kedge.dev/copy-of" /* UID/HASH */
 #define TWIN_ANNOTATION "kedge.dev/from-twin" /* likewise */
@@ -193,9 +193,9 @@ enum delivery_state carrier_delivery_state(const struct carrier_pair *pair)
 static bool is_older(const json_t *content, int64_t since_ms)
 {
 	const char *created = text_of(metadata(content, "creationTimestamp"));
-	struct tm date = {0};
+	int64_t created_s;
 
-	return strptime(created, "%Y-%m-%dT%H:%M:%SZ", &date) && timegm(&date) < since_ms / 1000;
+	return time_parse(created, &created_s) && created_s < since_ms / 1000;
 }
 
 static bool add_marks(json_t *content)
