@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* http_parser is what Debian 12 has; its successor llhttp would touch the files http1* alone.
+/* docs/internals/libraries.md says why this uses http-parser instead of its successor llhttp.
  * libevent and libmicrohttpd bring sockets and loops of their own. */
 #include "shim/net/http1.h"
 
