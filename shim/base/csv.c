@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/base/csv.h"
 
+#include "shim/base/encoding.h"
 #include "shim/base/slice.h"
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 /* By precedence: a heading is more likely to contain a comma than a semicolon or a tab. */
 #define SEPARATORS "\t;,"
 
@@ -17,9 +17,8 @@ static struct bytes take(struct bytes *text, size_t size)
 
 static struct bytes take_plain_line(struct bytes *text)
 {
-	struct bytes line = slice_trim(slice_cut(text, '\n'));
+	struct bytes line = encoding_skip_mark(slice_trim(slice_cut(text, '\n')));
 
-	slice_skip(&line, BYTE_ORDER_MARK);
 	return slice_trim(slice_until(line, '#'));
 }
 
@@ -69,7 +68,7 @@ static size_t take_row(struct csv_reader *reader, struct csv_row *row)
 	struct bytes *rest = &reader->rest;
 	size_t column = 0;
 
-	slice_skip(rest, BYTE_ORDER_MARK);
+	*rest = encoding_skip_mark(*rest);
 	/* Export-Csv of Windows PowerShell begins with a line #TYPE. */
 	if (slice_skip(rest, "# ") || slice_skip(rest, "#TYPE "))
 		take(rest, slice_find_any(*rest, "\r\n"));
@@ -118,12 +117,9 @@ bool csv_init(struct csv_reader *reader, struct bytes text)
 				  "Save the sheet as CSV in UTF-8";
 	else if (slice_until(text, 0).size < text.size)
 		reader->problem = "the file contains NUL bytes. Save it as CSV or plain text in "
-				  "UTF-8, not in UTF-16";
-	slice_skip(&text, BYTE_ORDER_MARK);
-	if (!reader->problem && (!is_plain(reader->rest) || slice_skip(&text, "sep="))) {
-		slice_skip(&reader->rest, BYTE_ORDER_MARK);
+				  "UTF-8";
+	if (!reader->problem && (!is_plain(text) || slice_skip(&text, "sep=")))
 		choose_separator(reader);
-	}
 	return !reader->problem;
 }
 

@@ -4,6 +4,8 @@
  * A text is a plain list if it has no separator and no quoted line outside its comments.  There,
  * each line is one cell, and # begins a comment anywhere.  Any other text follows RFC 4180, with
  * commas, semicolons or tabs and any line ending.  Its comments are lines that begin with "# ".
+ * The caller decodes the file (encoding.h).  A row may still begin with a byte order mark, because
+ * users concatenate files.
  *
  * Ownership: cells point into the text, so a doubled quote stays doubled.  Pure; any thread.
  * Errors: a static text with the cause and the remedy. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/snapshot/file_format.h"
 
+#include "shim/base/encoding.h"
 #include "shim/snapshot/bolt.h"
 #include "shim/snapshot/bolt_format.h"
 #include "shim/store/db/schema.h"
@@ -77,8 +78,7 @@ static const char *text_complaint(struct bytes head)
 	if (!head.size)
 		return "is empty: check the command that produced it, then copy or save the"
 		       " snapshot again";
-	if (starts_with(head, "\xef\xbb\xbf"))
-		head = bytes_of(head.data + 3, head.size - 3);
+	head = encoding_skip_mark(head);
 	while (head.size && isspace(head.data[0]))
 		head = bytes_of(head.data + 1, head.size - 1);
 	if (starts_with(head, "<?xml") || starts_with(head, "<Error"))

@@ -63,6 +63,23 @@ ok "a profile that is none is exit status 2" [ $? = 2 ]
 "$kedge" rules 2>"$work/out"
 ok "rules alone prints its usage" says 'kedge rules COMMAND' "$work/out"
 
+# --- UTF-16 -------------------------------------------------------------------------------------
+# tests/deploy/dist.sh runs these with the static program, which must not load a gconv module for them.
+utf16() { { printf '\xef\xbb\xbf' && cat; } | iconv -f UTF-8 -t "$1"; }
+for encoding in UTF-16LE UTF-16BE; do
+	printf 'City\tName\r\nKöln \xf0\x9f\x8f\xaa\ttill-1\r\n' | utf16 $encoding >"$work/sites.csv"
+	mkdir -m 700 "$work/$encoding"
+	# LeakSanitizer does not work under strace.
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 strace -f -e trace=%file -o "$work/opened" \
+		"$kedge" site add --from "$work/sites.csv" --labels none --data-dir "$work/$encoding" \
+		--address "127.0.0.1:$port" --output json >"$work/out" 2>"$work/second"
+	ok "a list of sites in $encoding is read" prints '["till-1"]' jq -c .added "$work/out"
+	ok "without a gconv module" omits gconv cat "$work/opened"
+	utf16 $encoding <"$work/rules.yaml" >"$work/wide.yaml"
+	ok "a rule file in $encoding has the same rules" prints "$("$kedge" rules show --file "$work/rules.yaml")" \
+		"$kedge" rules show --file "$work/wide.yaml"
+done
+
 # --- serving ------------------------------------------------------------------------------------
 ok "starts" start "$work/data" --snapshot-count 10000 --heartbeat-interval 100
 ok "names ignored flags in the log" says '"snapshot-count,heartbeat-interval"' "$work/log"

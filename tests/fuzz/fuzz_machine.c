@@ -272,6 +272,7 @@ static void check_installed(char *text)
 /* The file of --k3s-token-file.  The token is never a mere part of the file's text. */
 static void check_k3s_token(struct bytes text)
 {
+	struct buffer utf8 = BUFFER_INIT(HOST_VALUE_BYTES);
 	char token[HOST_VALUE_BYTES];
 	size_t visible = 0;
 
@@ -281,11 +282,13 @@ static void check_k3s_token(struct bytes text)
 		fuzz_must(has_reason);
 		return;
 	}
-	(void)slice_skip(&text, "\xef\xbb\xbf");
+	fuzz_must(buffer_append(&utf8, text) && encoding_decode(&utf8));
+	text = buffer_bytes(&utf8);
 	for (size_t i = 0; i < text.size; i++)
 		visible += !isspace(text.data[i]);
 	fuzz_must(visible && visible == strlen(token) && !plain_acts(bytes_of_string(token)));
 	fuzz_must(memmem(text.data, text.size, token, visible));
+	buffer_fini(&utf8);
 }
 
 /* A drop-in file of k3s.  A setting has one line, and a comment sets nothing. */

@@ -3,6 +3,7 @@
  * names with labels that a selector can match. */
 #include "tests/fuzz/fuzz.h"
 
+#include "shim/base/encoding.h"
 #include "sync/enrol/batch.h"
 #include "sync/twin/query/label_selector.h"
 
@@ -30,10 +31,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct fuzz_input input = fuzz_input_of(data, size);
 	struct enrol_batch batch = {.name_from = NAME_FROM_HOSTNAME + fuzz_byte(&input) % 3};
 	char problem[ENROL_PROBLEM_BYTES] = "";
+	struct buffer text = BUFFER_INIT(2 * size);
 	enum err e;
 
 	batch.label_columns = columns[fuzz_byte(&input) % 3];
-	e = enrol_batch_parse(fuzz_rest(&input), &batch, problem);
+	fuzz_must(buffer_append(&text, fuzz_rest(&input)));
+	(void)encoding_decode(&text); /* The parser must also cope with what this refuses. */
+	e = enrol_batch_parse(buffer_bytes(&text), &batch, problem);
 	fuzz_must(e ? e == ERR_MALFORMED && problem[0] : batch.count > 0);
 	for (size_t i = 0; !e && i < batch.count; i++) {
 		const char *name = batch.entries[i].name.text;
@@ -43,5 +47,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		must_be_selectable(json_object_get(batch.labels, name));
 	}
 	enrol_batch_fini(&batch);
+	buffer_fini(&text);
 	return 0;
 }

@@ -2,6 +2,7 @@
 #include "deploy/machine/setup/k3s_token.h"
 
 #include "deploy/machine/doctor/cluster_facts.h"
+#include "shim/base/encoding.h"
 #include "shim/base/input.h"
 #include "shim/base/plain.h"
 #include "shim/base/slice.h"
@@ -18,22 +19,20 @@
 	"Pass your copy of the cluster's file /var/lib/rancher/k3s/server/token with " \
 	"--k3s-token-file"
 
-/* Accepts a byte order mark and white space around the token. */
+/* Accepts white space around the token. */
 static bool read_token(const char *path, char token[HOST_VALUE_BYTES])
 {
 	struct buffer contents = BUFFER_INIT(HOST_VALUE_BYTES - 1);
 	int error = small_file_take(input_open(path, INPUT_WAIT_MS), &contents);
 	char text[HOST_VALUE_BYTES] = "", more;
-	bool is_text;
+	bool is_text = !error && encoding_decode(&contents);
 
 	memcpy(text, buffer_bytes(&contents).data, contents.size);
-	is_text = strlen(text) == contents.size;
+	is_text = is_text && strlen(text) == contents.size;
 	buffer_fini(&contents);
 	if (error)
 		return setup_fail("cannot read the k3s token from %s: %s", path, strerror(error));
-	if (!is_text ||
-	    sscanf(text + (strncmp(text, "\xef\xbb\xbf", 3) ? 0 : 3), "%1023s %c", token, &more) !=
-		    1 ||
+	if (!is_text || sscanf(text, "%1023s %c", token, &more) != 1 ||
 	    plain_acts(bytes_of_string(token)))
 		return setup_fail("%s must contain only the k3s token, as one word in UTF-8", path);
 	return true;

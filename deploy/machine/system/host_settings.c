@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "deploy/machine/system/host_settings.h"
 
+#include "shim/base/encoding.h"
 #include "shim/base/small_file.h"
 
 #include <glob.h>
@@ -8,7 +9,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define QUOTES "\"'"
 
 bool host_file_read(const char *path, char text[HOST_FILE_BYTES])
@@ -19,8 +19,7 @@ bool host_file_read(const char *path, char text[HOST_FILE_BYTES])
 	if (stat(path, &file) || !S_ISREG(file.st_mode) ||
 	    small_file_read(path, text, (size_t)HOST_FILE_BYTES) < 0)
 		return false;
-	if (!strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)))
-		memset(text, ' ', strlen(BYTE_ORDER_MARK));
+	memset(text, ' ', strlen(text) - encoding_skip_mark(bytes_of_string(text)).size);
 	for (char *line = text; *line; line += strspn(line, "\n")) {
 		size_t size = strcspn(line, "\n");
 

@@ -6,6 +6,7 @@
 #include "shim/auth/root_reset.h"
 #include "shim/auth/users.h"
 #include "shim/base/audit.h"
+#include "shim/base/encoding.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/snapshot/shell.h"
@@ -24,7 +25,6 @@
 #define NO_ROOT \
 	"this database has no user root, so authentication is not enabled and no password is " \
 	"needed. Check --data-dir"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define INPUT_BYTES 256 /* more than a password with a byte order mark and a line ending */
 
 static const char pair_steps[] =
@@ -55,7 +55,7 @@ static const char *prompt_twice(char password[INPUT_BYTES])
 
 static const char *read_line(char password[INPUT_BYTES])
 {
-	const size_t mark = strlen(BYTE_ORDER_MARK);
+	struct bytes text;
 	size_t size = 0;
 	int c;
 
@@ -66,8 +66,8 @@ static const char *read_line(char password[INPUT_BYTES])
 	password[size] = 0;
 	if (strlen(password) != size)
 		return "the password contains a NUL byte; save it as UTF-8, not as UTF-16";
-	if (!strncmp(password, BYTE_ORDER_MARK, mark))
-		memmove(password, password + mark, size - mark + 1);
+	text = encoding_skip_mark(bytes_of(password, size + 1));
+	memmove(password, text.data, text.size);
 	return NULL;
 }
 

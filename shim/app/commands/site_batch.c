@@ -4,6 +4,7 @@
 #include "shim/app/cli/location.h"
 #include "shim/app/cli/verb.h"
 #include "shim/app/commands/server_status.h"
+#include "shim/base/encoding.h"
 #include "shim/base/exit.h"
 #include "shim/base/input.h"
 #include "shim/base/small_file.h"
@@ -19,14 +20,15 @@ int site_batch_read(const struct invocation *call, struct enrol_batch *batch)
 {
 	const char *path = invocation_text(call, "--from");
 	struct buffer text = BUFFER_INIT(LIST_BYTES_MAX);
-	char problem[ENROL_PROBLEM_BYTES];
+	char problem[ENROL_PROBLEM_BYTES] = "the file is not valid UTF-16. Save it in UTF-8";
 	int fd = strcmp(path, "-") != 0 ? input_open(path, INPUT_WAIT_MS) : dup(STDIN_FILENO);
 	int error = small_file_take(fd, &text), status = EXIT_OK;
 
 	batch->label_columns = invocation_text(call, "--labels");
 	batch->name_from =
 		name_source_parse(invocation_text(call, "--name-from"), NAME_FROM_HOSTNAME);
-	if (error || enrol_batch_parse(buffer_bytes(&text), batch, problem))
+	if (error || !encoding_decode(&text) ||
+	    enrol_batch_parse(buffer_bytes(&text), batch, problem))
 		status = verb_cannot(error ? strerror(error) : problem, "read the names in %s",
 				     path);
 	buffer_fini(&text);

@@ -8,6 +8,7 @@
 #include "shim/app/config/config_internal.h"
 
 #include "shim/base/buffer.h"
+#include "shim/base/encoding.h"
 #include "shim/base/yaml_text.h"
 
 #include <ctype.h>
@@ -279,26 +280,18 @@ static bool read_line(struct reader *reader)
 
 static struct cursor start_of(struct bytes text)
 {
-	struct cursor cursor = {text.data, text.data + text.size, 1};
-
-	if (text.size > 3 && !memcmp(text.data, "\xef\xbb\xbf", 3))
-		cursor.at += 3;
-	return cursor;
+	text = encoding_skip_mark(text);
+	return (struct cursor){text.data, text.data + text.size, 1};
 }
 
-/* Without its zero bytes and its byte order mark, UTF-16 has the names that UTF-8 would have. */
 bool config_is_variables(struct bytes text)
 {
-	struct buffer narrow = BUFFER_INIT(text.size);
-	struct cursor cursor;
-	bool is_exported, is_variables;
+	struct buffer utf8 = BUFFER_INIT(2 * text.size);
+	bool is_exported, is_variables = buffer_append(&utf8, text) && encoding_decode(&utf8);
+	struct cursor cursor = start_of(buffer_bytes(&utf8));
 
-	for (size_t i = 0; i < text.size; i++)
-		if (text.data[i] && text.data[i] < 0xfe && !put(&narrow, text.data[i]))
-			break;
-	cursor = start_of(buffer_bytes(&narrow));
-	is_variables = next_name(&cursor) && take_name(&cursor, &is_exported).size;
-	buffer_fini(&narrow);
+	is_variables = is_variables && next_name(&cursor) && take_name(&cursor, &is_exported).size;
+	buffer_fini(&utf8);
 	return is_variables;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "shim/pair/witness/witness_token.h"
 
-#include "shim/base/slice.h"
+#include "shim/base/encoding.h"
 #include "shim/base/small_file.h"
 
 #include <ctype.h>
@@ -13,14 +13,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define FILE_BYTES_MAX 4096
 #define RANDOM_BYTES 24
 #define PURPOSE "kedge witness registration 1"
 
 static bool parse(struct bytes text, char ret_token[WITNESS_TOKEN_BYTES])
 {
-	slice_skip(&text, BYTE_ORDER_MARK);
 	while (text.size && isspace(text.data[text.size - 1]))
 		text.size--;
 	while (text.size && isspace(text.data[0]))
@@ -41,7 +39,7 @@ bool witness_token_read(const char *path, char ret_token[WITNESS_TOKEN_BYTES],
 	struct buffer text = BUFFER_INIT(FILE_BYTES_MAX);
 	int fd = strcmp(path, "-") ? open(path, O_RDONLY | O_CLOEXEC) : dup(STDIN_FILENO);
 	int error = small_file_take(fd, &text);
-	bool ok = !error && parse(buffer_bytes(&text), ret_token);
+	bool ok = !error && encoding_decode(&text) && parse(buffer_bytes(&text), ret_token);
 
 	if (error)
 		snprintf(problem, PAIR_PROBLEM_BYTES,

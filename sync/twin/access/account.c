@@ -2,6 +2,7 @@
 #include "sync/twin/access/account.h"
 
 #include "shim/base/base64.h"
+#include "shim/base/encoding.h"
 #include "shim/base/slice.h"
 #include "sync/core/object/object_json.h"
 #include "sync/core/rules/site_secrets.h"
@@ -14,7 +15,7 @@
 
 static bool take_token(struct access_account *account, struct bytes text)
 {
-	slice_skip(&text, "\xef\xbb\xbf");
+	text = encoding_skip_mark(text);
 	while (text.size && isspace(text.data[text.size - 1]))
 		text.size--;
 	for (size_t i = 0; i < text.size; i++)

@@ -117,7 +117,7 @@ def many_machines(site, kind):
 def lists(site):
     hub = start_hub(site)
     for text, words in [(b"", "empty"), (b"a\nb\nA.example.com", "lines 1 and 3"), (b"a\nb_c", "line 2"),
-                        ("a\nb".encode("utf-16"), "UTF-16"), (b"a;Berlin", "columns"), (b"a\njournal", "journal"),
+                        ("a\nb".encode("utf-16-le"), "NUL"), (b"a;Berlin", "columns"), (b"a\njournal", "journal"),
                         (b"localhost", "placeholder"), ("a\u00a0".encode(), "no-break"), (b"x" * 999, "63"),
                         (tills(2001), "2000")]:
         refuses(add(hub, text), words)

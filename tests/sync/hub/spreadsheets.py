@@ -68,6 +68,9 @@ def headings(site):
                          ("Serial #\nA1\nB2", SERIAL), ("Name\nA1\nB2", SERIAL), ("Host name\na1\nb2",),
                          (",a1,,\n,,,\n,b2,,",), ("sep=;\na1\nb2",), ("City,Name\nKöln,a1\n,b2", "--labels=none")]:
         require(f"{text!r} gives two sites", invited(hub, text, *flags) == ["a1", "b2"])
+    for encoding in "utf-16-le", "utf-16-be":
+        text = "\ufeffCity\tName\r\nKöln \U0001f3ea\ta1\r\n東京\tb2\r\n"
+        require(f"{encoding} gives two sites", invited(hub, text.encode(encoding), "--labels=none") == ["a1", "b2"])
     require("a heading resolves an ambiguity", invited(hub, "hostname\nHost\nc1") == ["c1", "host"])
 
 
@@ -81,7 +84,8 @@ def refusals(site):
             ("name,a\nb,c\nname,a", "line 3: this heading"), ("hostname", "empty"), ("name,a\n,b", "missing"),
             ("name,a\nb.example.com;c", "same separator"), ("name,a\nb,c,d", "no heading", "--labels=a"),
             ('name,a\nb,"\n"\nc,"d\ne,f', "line 4: a cell begins"), ('"a"b', "quote"), ("a" + "," * 256 + "b", "many"),
-            (b"PK\3\4\0", ".xlsx"), (b"\xd0\xcf\x11\xe0\0", ".xls"), ("name\ta".encode("utf-16"), "UTF-16"),
+            (b"PK\3\4\0", ".xlsx"), (b"\xd0\xcf\x11\xe0\0", ".xls"), ("name\ta".encode("utf-16-le"), "NUL bytes"),
+            ("a\nb".encode("utf-16")[:-1], "not valid UTF-16"),
             ("name;a\nb;Köln".encode("cp1252"), "Windows-1252"), ("1.23E+11", "scientific"),
             ("sn;a\n1,23E+11;b", "scientific", SERIAL), ("sn\n1,23E+11", "scientific", SERIAL),
             ("1,23E+11", "scientific", SERIAL), ("name,a,A\nb", "twice"), ("name,a\nb", "no column", "--labels=c"),

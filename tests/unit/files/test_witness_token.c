@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_witness_token.c - the file with the token of a witness, as people save it. */
+#include "shim/base/small_file.h"
 #include "shim/pair/witness/witness_token.h"
 #include "tests/unit/files/failing.h"
 
 #include <string.h>
 
 #define TOKEN "0123456789abcdef"
+#define UTF16_FILE "\xff\xfeg\0h\0i\0j\0k\0l\0m\0n\0o\0p\0q\0r\0s\0t\0u\0v\0\r\0\n\0"
 
 static char token[WITNESS_TOKEN_BYTES], problem[PAIR_PROBLEM_BYTES];
 
@@ -26,6 +28,9 @@ static void test_an_editor_does_not_change_the_token(void **state)
 		assert_true(is_accepted(texts[i]));
 		assert_string_equal(token, TOKEN);
 	}
+	assert_true(small_file_replace("token", BYTES_LITERAL(UTF16_FILE), 0600));
+	assert_true(witness_token_read("token", token, problem));
+	assert_string_equal(token, "ghijklmnopqrstuv");
 }
 
 static void test_a_short_or_malformed_token_is_refused(void **state)
