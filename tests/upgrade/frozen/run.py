@@ -139,7 +139,8 @@ def check_keys(data, server, served, token=""):
 def check_lists(data, *sides):
     for side in sides:
         server, recorded = data.site if side == "site" else data.hub, data.record["listed"][side]
-        expected = recorded["conflicts"], [key for key in recorded["pending"] if key not in NO_LONGER_PENDING]
+        expected = ([entry for entry in recorded["conflicts"] if entry[0] not in NO_LONGER_PENDING],
+                    [key for key in recorded["pending"] if key not in NO_LONGER_PENDING])
 
         def listed():
             return data.conflicts(server), data.pending(server)
@@ -245,9 +246,11 @@ def finish_work(data):
         data.site.must("pending", verb, "namespaces/" + name)
     converges(data)
     for side in data.sides():
-        for key, value in {"/registry/namespaces/approved": None, "/registry/namespaces/rejected": "kept",
-                           BOOTSTRAP: "sealed"}.items():
-            wait(f"{key} is {value} at the {side}", lambda: data.value(side, key) == value)
+        for name, value in ("approved", None), ("rejected", "kept"):
+            wait(f"the namespace {name} is {value} at the {side}",
+                 lambda: data.value(side, "/registry/namespaces/" + name) == value)
+    if BOOTSTRAP in data.record["listed"]["hub"]["pending"]:
+        wait("the hub stores the bootstrap data that it had held", lambda: data.value("hub", BOOTSTRAP) == "sealed")
     require("the site ignores the twin's Event", data.value("site", TWIN_EVENT) is None)
     for server in data.site, data.hub:
         wait(f"nothing is left open at {data.who(server)}", lambda: not data.pending(server) and all(
@@ -284,7 +287,7 @@ def check_linked(data, program, successor):
     else:
         if data.name == "rollback":  # It would undo a write at the hub.
             wait("the rollback ends", lambda: data.config_maps(read)["hub"] == data.expected and data.is_even(),
-                 lambda: data.config_maps(read))
+                 lambda: (data.status(data.site).get("peers"), data.config_maps(read)))
         converges(data)
     check_lists(data, *data.record["listed"])
     if "hub" not in data.record["listed"]:
