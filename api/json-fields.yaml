@@ -367,7 +367,7 @@ outputs:
     tables:
       doctor-send:
         result: >-
-          After a call: `sent`, `unreachable`, `refused`, `revoked`, or `unsupported` by a hub up to 0.5.0. Without a
+          After a call: `sent`, `unreachable`, `refused` or `revoked`. Without a
           call: `unchanged`, `postponed` by a back-off or the rate limit, or `no-hub`.
         because: Why the call failed
 

@@ -8,7 +8,6 @@
 #   restart    restarts the services, and fails if a recorded server does not return; disables a new server beside etcd
 #   revert     is like restart, but only the datastore must return
 #   verify     fails if the last upgrade has failed
-#   hand-over  starts the recorded servers for an older package that does not know the record
 #   remove     stops all units and abandons an unfinished upgrade, before a removal
 set -eu
 
@@ -161,13 +160,6 @@ restart() { # restart|revert
 	forget
 }
 
-hand_over() {
-	systemctl daemon-reload
-	rm -f /run/kedge/failed-runs
-	recorded | xargs -r systemctl --no-block start || true
-	forget
-}
-
 # Sockets, timers and paths stop first, because they would start the services again.
 stop() {
 	systemctl stop 'kedge-upgrade*' || true
@@ -194,7 +186,6 @@ restart | revert)
 	if may_control_services restart; then restart "$1"; fi
 	;;
 verify) if [ -e $record ] || is_self_installed; then fail; fi ;;
-hand-over) if may_control_services start; then hand_over; fi ;;
 remove) remove ;;
-*) say "usage: $0 configure|remember|restart|revert|verify|hand-over|remove" && exit 2 ;;
+*) say "usage: $0 configure|remember|restart|revert|verify|remove" && exit 2 ;;
 esac

@@ -7,7 +7,7 @@
  *     "none"                                               there are none
  *     "critical:KedgeDataDamaged warning:KedgePairAlone"
  *
- * A check without a result is written as "unknown=NAME", which release 0.5.0 skips.
+ * A check without a result is written as "unknown=NAME".
  * Names consist of ASCII letters, so they are safe in metrics, in JSON and on a terminal.
  * Pure values.  Limits: a problem that does not fit is left out, so add critical ones first. */
 #ifndef SHIM_BASE_PROBLEM_LIST_H
@@ -17,7 +17,7 @@
 #include "shim/base/problem_table.h"
 
 #define PROBLEM_LIST_BYTES 512
-#define PROBLEM_LIST_WIRE_BYTES 256 /* release 0.5.0 cuts a longer text in the middle of a name */
+#define PROBLEM_LIST_WIRE_BYTES 256 /* limits what a health report costs on the link */
 #define PROBLEM_NAME_BYTES 48
 
 struct problem_list {

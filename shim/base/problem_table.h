@@ -19,6 +19,9 @@ enum severity {
 
 #define SEE_PAIR_STATUS "Run `kedge pair status` on both members."
 #define SEE_DOCTOR "Run `kedge doctor` on that machine."
+#define SHARED_SITE_REMEDY \
+	"At the hub, run `kedge site remove NAME` and then `kedge site add NAME`. At the site, pass " \
+	"the new token to `kedge join --replace -`. The site keeps its data, and gets a twin."
 
 /* X(identifier, name, usual severity, default remedy) */
 #define PROBLEM_TABLE(X) \
@@ -78,6 +81,9 @@ enum severity {
 	X(SITE_REFUSED, "KedgeSiteRefused", CRITICAL, \
 	  "Follow the hub's advice. If it gives none, get a new token at the hub, then run " \
 	  "`kedge join --replace -` here.") \
+	X(SYNC_UNSUPPORTED, "KedgeSyncUnsupported", CRITICAL, \
+	  "Install the new package on each machine that has the old release. Sync then continues " \
+	  "without a loss.") \
 	X(SITE_DUPLICATE, "KedgeSiteDuplicate", CRITICAL, \
 	  "`kedge status` at the hub shows its address. Shut it down, or run `kedge status` on " \
 	  "it for the remedy. This problem ends 30 minutes after its last attempt to connect.") \
@@ -91,10 +97,10 @@ enum severity {
 	  "renewal fails.") \
 	X(SITES_LACK_ADDRESSES, "KedgeSitesLackAddresses", WARNING, \
 	  "`kedge site list` shows the sites. A site learns the addresses when it connects, if " \
-	  "it runs kedge 0.6.0 or later and its address was not chosen at the site.") \
+	  "its address was not chosen at the site.") \
 	X(OLD_KEY_VALID, "KedgeOldKeyValid", WARNING, \
 	  "Keep the former member off. The site changes its key by itself when it reaches the " \
-	  "hub, if the hub and both members run kedge 0.6.0 or later.") \
+	  "hub.") \
 	X(SITE_HOLDS_CHANGES, "KedgeSiteHoldsChanges", WARNING, \
 	  "Run `kedge pending list` at the site.") \
 	X(ENGINE_DEAD, "KedgeEngineDead", CRITICAL, \

@@ -96,7 +96,7 @@
 #define MESSAGE_BYTES_MAX (4 * MIB) /* one message; some seconds of a slow uplink */
 #define VALUE_BYTES_MAX (4 * MIB)   /* made from a delta; what a message could carry whole */
 #define MESSAGE_ENTRIES_MAX 65536   /* of one window or page; real ones take 64 bytes at least */
-#define MESSAGE_TOUCHES_MAX 262144  /* and claims, of all entries of one window: 8 MiB decoded */
+#define MESSAGE_TOUCHES_MAX 262144  /* of all entries of one window: 8 MiB decoded */
 #define MESSAGE_KEYS_MAX 65536	    /* asked for at a time */
 #define MESSAGE_POINTS_MAX 1024	    /* of a log; a newer site may remember more than POINTS_MAX */
 #define MESSAGE_VERSIONS_MAX 4096   /* prefixes; one a resource, and a cluster has some hundreds */
@@ -105,9 +105,8 @@
 #define MESSAGE_ARENA_BYTES_MAX (24 * MIB) /* decoded: entries, dots and actors, all at most */
 #define MESSAGE_TEXT_BYTES_MAX 4096	   /* for people */
 #define GATED_QUESTIONS_MAX 64 /* to one peer; one more, and the oldest is asked again */
-/* A page of one key, which comes in pieces: its state of META_BYTES_MAX, its value, and claims. */
+/* A page of one key, which comes in segments: its state of META_BYTES_MAX, and its value. */
 #define PAGE_BYTES_MAX (24 * MIB)
-#define PAGE_PIECES 4 /* that a page is cut into for each message that it could fill: of 1 MiB */
 
 /* --- links ------------------------------------------------------------------------------------ */
 #define LINK_SITES_DEFAULT PEERS_MAX  /* streams from edges at once, some 150 kB each */

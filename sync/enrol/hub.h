@@ -50,7 +50,7 @@ enum enrol_state {
 struct enrol_site {
 	char name[ENROL_NAME_BYTES_MAX + 1];
 	enum enrol_state state;
-	enum rules_profile profile;
+	bool is_shared; /* The profile shared, which only stored data has.  It does not sync. */
 	struct site cluster; /* twin: its own, made by `add`; shared: the hub's, the same for all */
 	char namespaces[COVER_BYTES_MAX + 1]; /* that the hub has of a twin; "": all */
 	int64_t added_s;		      /* when its newest token was made */
@@ -86,16 +86,15 @@ struct enrol_credentials {
 void enrol_credentials_fini(struct enrol_credentials *credentials);
 bool enrol_hub_credentials(struct enrol_hub *hub, struct enrol_credentials *ret_credentials);
 
-/* The cluster of all sites of profile shared, the hub with them. */
+/* Identifies the hub, or the hubs that have one list. */
 struct site enrol_hub_shared_cluster(struct enrol_hub *hub);
 
 /* --- the list --------------------------------------------------------------------------------- */
 
 struct enrol_invitation {
 	const char *name;
-	struct enrol_batch *batch; /* instead of a name; it receives the outcome of each entry */
-	bool replace; /* the site is there, and another box becomes it: profile does not count */
-	enum rules_profile profile;
+	struct enrol_batch *batch;    /* instead of a name; it receives the outcome of each entry */
+	bool replace;		      /* the site is there, and another box becomes it */
 	const char *namespaces;	      /* that the hub is to have of it; NULL or empty: all */
 	const char *const *addresses; /* where sites reach this hub, by preference */
 	size_t address_count;

@@ -187,7 +187,7 @@ static enum err print_answer(const struct asking *asking, const struct enrol_sit
 	struct buffer ders[] = {BUFFER_INIT(ENROL_CERTIFICATE_BYTES_MAX),
 				BUFFER_INIT(ENROL_CERTIFICATE_BYTES_MAX)};
 	struct enrol_answer message = {
-		.cluster = site->cluster, .profile = site->profile, .issued_s = asking->now_s};
+		.cluster = site->cluster, .is_shared = site->is_shared, .issued_s = asking->now_s};
 	enum err e = ERR_OK;
 
 	if (!certificate_der(certificate, &der) || !put_cas(&asking->hub->ca, &message, ders))

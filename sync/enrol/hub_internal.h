@@ -130,8 +130,7 @@ enum err hub_see_ca(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_PRO
 enum err hub_turn(struct enrol_hub *hub, int64_t now_s, char problem[ENROL_PROBLEM_BYTES]);
 
 /* hub_invite.c */
-enum err hub_check_namespaces(const char *namespaces, enum rules_profile profile,
-			      char problem[ENROL_PROBLEM_BYTES]);
+enum err hub_check_namespaces(const char *namespaces, char problem[ENROL_PROBLEM_BYTES]);
 enum err hub_no_such_site(const char *name, char problem[ENROL_PROBLEM_BYTES]);
 
 #endif

@@ -137,7 +137,7 @@ enum err enrol_hub_take(struct enrol_hub *hub, const char *name, const char *nam
 	e = hub_change_begin(hub, &change, problem);
 	site = find_present(&change.draft, name);
 	if (!e)
-		e = site ? hub_check_namespaces(namespaces, site->profile, problem)
+		e = site ? hub_check_namespaces(namespaces, problem)
 			 : hub_no_such_site(name, problem);
 	if (!e && site)
 		snprintf(site->namespaces, sizeof(site->namespaces), "%s", namespaces);

@@ -76,7 +76,7 @@ static bool put_removal(struct buffer *out, const struct enrol_site *site)
 {
 	return wire_put_bytes(out, bytes_of_string(site->name)) &&
 	       buffer_append(out, bytes_of(site->verifier, sizeof(site->verifier))) &&
-	       wire_put_number(out, site->profile == PROFILE_SHARED) &&
+	       wire_put_number(out, site->is_shared) &&
 	       wire_put_number(out, (uint64_t)site->added_s) &&
 	       wire_put_number(out, (uint64_t)site->expires_s) &&
 	       wire_put_number(out, (uint64_t)site->removed_s);
@@ -169,7 +169,7 @@ static bool take_removal(struct wire *wire, struct enrol_site *ret_site)
 	    !wire_take_number(wire, TIME_S_MAX, &expires_s) ||
 	    !wire_take_number(wire, TIME_S_MAX, &removed_s))
 		return false;
-	*ret_site = (struct enrol_site){.profile = profile ? PROFILE_SHARED : PROFILE_TWIN,
+	*ret_site = (struct enrol_site){.is_shared = profile,
 					.added_s = (int64_t)added_s,
 					.token_expires_s = (int64_t)added_s,
 					.expires_s = (int64_t)expires_s};

@@ -34,7 +34,7 @@ static bool print_about(const struct enrol_identity *about, struct buffer *text)
 				       "# The identity of this site, written by `kedge join`. Keep "
 				       "the private key below secret.\nversion: " IDENTITY_VERSION
 				       "\nsite: %s\nprofile: %s\n",
-				       about->name, rules_profile_words[about->profile]) &&
+				       about->name, enrol_profile_name(about->is_shared)) &&
 		  put_hex(text, "cluster", bytes_of(about->cluster.bytes, SITE_BYTES)) &&
 		  put_time(text, "issued", about->issued_s);
 
@@ -77,7 +77,7 @@ static bool take_value(struct bytes name, struct bytes value, struct enrol_ident
 		return site_name_is_valid(value, problem) &&
 		       take_text(value, about->name, sizeof(about->name));
 	if (bytes_equal(name, BYTES_LITERAL("profile")))
-		return take_profile(value, &about->profile);
+		return take_profile(value, &about->is_shared);
 	if (bytes_equal(name, BYTES_LITERAL("cluster")))
 		return take_hex(value, about->cluster.bytes, SITE_BYTES);
 	if (bytes_equal(name, BYTES_LITERAL("issued")))
@@ -212,7 +212,7 @@ enum err identity_of_answer(const struct identity_wanted *wanted, struct bytes b
 	if (e)
 		return e;
 	take_text(bytes_of_string(wanted->name), identity.about.name, sizeof(identity.about.name));
-	identity.about.profile = answer.profile;
+	identity.about.is_shared = answer.is_shared;
 	identity.about.cluster = answer.cluster;
 	identity.about.issued_s = answer.issued_s;
 	e = take_certificate(wanted, &answer, &identity, problem);

@@ -178,7 +178,7 @@ static bool is_same(const struct identity_file *a, const struct site_keys *b)
 
 	if (!a->pair.key || !b->count)
 		return !a->pair.key && !b->count;
-	return !strcmp(one->name, other->name) && one->profile == other->profile &&
+	return !strcmp(one->name, other->name) && one->is_shared == other->is_shared &&
 	       !memcmp(&one->cluster, &other->cluster, sizeof(one->cluster)) &&
 	       one->hub_count == other->hub_count &&
 	       !memcmp(one->hubs, other->hubs, sizeof(one->hubs)) &&

@@ -55,7 +55,7 @@ enum err enrol_move(const char *data_dir, const char *const *addresses, size_t c
 
 struct enrol_identity {
 	char name[ENROL_NAME_BYTES_MAX + 1];
-	enum rules_profile profile;
+	bool is_shared; /* The profile shared, which only stored data has.  It does not sync. */
 	struct site cluster;
 	char hubs[ENROL_ADDRESSES_MAX][ENROL_ADDRESS_BYTES_MAX + 1]; /* by preference */
 	size_t hub_count;

@@ -148,7 +148,7 @@ static const struct line {
 	size_t at, size;
 } lines[] = {
 	{"state", SITE_INVITED, LINE_STATE, MEMBER(state)},
-	{"profile", SITE_INVITED, LINE_PROFILE, MEMBER(profile)},
+	{"profile", SITE_INVITED, LINE_PROFILE, MEMBER(is_shared)},
 	{"cluster", SITE_INVITED, LINE_HEX, MEMBER(cluster)},
 	{"namespaces", SITE_INVITED, LINE_NAMESPACES, MEMBER(namespaces)}, /* missing: all */
 	{"added", SITE_INVITED, LINE_TIME, MEMBER(added_s)},
@@ -176,7 +176,7 @@ static bool print_line(const struct enrol_site *site, const struct line *line, s
 	if (line->form == LINE_STATE)
 		value = list_state_words[site->state];
 	if (line->form == LINE_PROFILE)
-		value = rules_profile_words[site->profile];
+		value = enrol_profile_name(site->is_shared);
 	return buffer_append_format(text, "%s: %s\n", line->name, (const char *)value);
 }
 

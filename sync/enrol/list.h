@@ -13,7 +13,7 @@
 #include "sync/enrol/hub.h"
 
 struct site_list {
-	struct site shared_cluster; /* of all sites of profile shared */
+	struct site shared_cluster; /* the ID of the list; the stored name is "shared-cluster" */
 	char addresses[ENROL_ADDRESSES_MAX][ENROL_ADDRESS_BYTES_MAX + 1]; /* of the last token */
 	size_t address_count;
 	struct enrol_site *sites; /* by name, each name once */

@@ -14,7 +14,7 @@ static bool is_equal(const struct enrol_site *a, const struct enrol_site *b)
 {
 	if (!a || !b)
 		return a == b;
-	return has_token_of(a, b) && a->state == b->state && a->profile == b->profile &&
+	return has_token_of(a, b) && a->state == b->state && a->is_shared == b->is_shared &&
 	       !memcmp(&a->cluster, &b->cluster, sizeof(a->cluster)) &&
 	       !strcmp(a->namespaces, b->namespaces) && a->added_s == b->added_s &&
 	       a->token_expires_s == b->token_expires_s && a->joined_s == b->joined_s &&

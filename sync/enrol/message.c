@@ -72,7 +72,7 @@ static const struct message_field answer_parts[] = {
 	[1] = PART(BYTES, enrol_answer, certificate),
 	[2] = LIST(wire_answer, ca, ca_count, ENROL_CAS_MAX, run),
 	[3] = PART_TO(ARRAY, enrol_answer, cluster, SITE_BYTES),
-	[4] = PART_TO(ENUM, enrol_answer, profile, PROFILE_SHARED),
+	[4] = PART_TO(U32, enrol_answer, is_shared, 1),
 	[5] = PART_TO(I64, enrol_answer, issued_s, ENROL_TIME_S_MAX),
 };
 

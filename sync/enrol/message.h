@@ -24,7 +24,7 @@ struct enrol_answer {
 	struct bytes ca[ENROL_CAS_MAX];
 	size_t ca_count;
 	struct site cluster;
-	enum rules_profile profile;
+	uint32_t is_shared; /* 0 or 1 (struct enrol_identity) */
 	int64_t issued_s;
 };
 

@@ -19,4 +19,9 @@ bool hub_address_is_valid(struct bytes address, char problem[ENROL_PROBLEM_BYTES
  * begin with a reserved name. */
 bool site_name_is_reserved(const char *name);
 
+static inline const char *enrol_profile_name(bool is_shared)
+{
+	return is_shared ? "shared" : "twin";
+}
+
 #endif

@@ -23,7 +23,7 @@ static bool put_row(const struct enrol_site *site, const json_t *addresses,
 	time_print(is_invited ? site->token_expires_s : site->expires_s, until);
 	return text_table_add_row(
 		table, (const char *[]){site->name, list_state_words[site->state],
-					rules_profile_words[site->profile], since,
+					enrol_profile_name(site->is_shared), since,
 					is_removed ? "-" : until,
 					site->namespaces[0] ? site->namespaces : "all",
 					!state && json_object_size(addresses) ? "-" : state, NULL});
@@ -53,7 +53,7 @@ static void put_object(const struct enrol_site *site, const char *addresses, str
 	out_begin(out, NULL);
 	out_format(out, "name", "%s", site->name);
 	out_format(out, "state", "%s", list_state_words[site->state]);
-	out_format(out, "profile", "%s", rules_profile_words[site->profile]);
+	out_format(out, "profile", "%s", enrol_profile_name(site->is_shared));
 	/* out_json() does not count towards OUT_BYTES_MAX, which a full list would exceed. */
 	out_json(out, "namespaces", out_json_text(bytes_of_string(site->namespaces)));
 	out_format(out, "cluster", "%s", slice_hex(site->cluster.bytes, SITE_BYTES, hex));

@@ -191,7 +191,7 @@ static enum err check_same(const struct enrol_identity *before, const struct enr
 			   char problem[ENROL_PROBLEM_BYTES])
 {
 	if (!memcmp(&before->cluster, &now->cluster, sizeof(now->cluster)) &&
-	    before->profile == now->profile)
+	    before->is_shared == now->is_shared)
 		return ERR_OK;
 	return problem_say(
 		problem, ERR_MALFORMED,

@@ -90,13 +90,8 @@ bool take_time(struct bytes text, int64_t *ret_time_s)
 	return *ret_time_s > 0 && !strcmp(copy, again);
 }
 
-bool take_profile(struct bytes text, enum rules_profile *ret_profile)
+bool take_profile(struct bytes text, bool *ret_is_shared)
 {
-	for (int i = 0; i < 2; i++) {
-		if (slice_is(text, rules_profile_words[i])) {
-			*ret_profile = (enum rules_profile)i;
-			return true;
-		}
-	}
-	return false;
+	*ret_is_shared = slice_is(text, "shared");
+	return *ret_is_shared || slice_is(text, "twin");
 }

@@ -20,6 +20,6 @@ bool put_hex(struct buffer *text, const char *name, struct bytes value);
 bool take_hex(struct bytes text, uint8_t *to, size_t size);
 bool put_time(struct buffer *text, const char *name, int64_t time_s);
 bool take_time(struct bytes text, int64_t *ret_time_s);
-bool take_profile(struct bytes text, enum rules_profile *ret_profile);
+bool take_profile(struct bytes text, bool *ret_is_shared);
 
 #endif

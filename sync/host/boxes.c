@@ -43,7 +43,7 @@ static void save(struct boxes *boxes, const struct link_peer *peer, const struct
 		complain(problem);
 }
 
-/* An older release does not say its run, and is told apart only while both are there. */
+/* A peer that does not say its run is told apart only while both are there. */
 static bool has_place(void *context, struct engine_peer *engine_peer)
 {
 	struct boxes *boxes = &((struct sync_site *)context)->boxes;

@@ -32,7 +32,7 @@ struct sync_options {
 	int64_t compare_every_ms; /* periodic comparison; 0: off */
 	int64_t bytes_per_second; /* sent on each link; 0: as fast as it goes */
 	bool is_metered;	  /* at a site: sync/link/metered.h */
-	/* Where an etcd has the sites of profile twin; NULL: the store has them. */
+	/* Where an etcd has the twins; NULL: the store has them. */
 	struct mirrors *mirrors;
 	bool accepts_hub_decisions;
 	bool keeps_volumes;

@@ -1,22 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* peer_history.h - the lag of a peer and whether it is stalled, across its connections.
  *
- * An engine with a single peer has one history from its start.  The engine of the shared sites has
- * one for each site that has connected recently.  Histories are not stored on disk.
- *
- * Ownership: the site's, until peer_histories_free().
+ * It is part of struct sync_site, starts as zeroed memory, and is not stored on disk.
  * Threads: the loop's. */
 #ifndef SYNC_HOST_PEER_HISTORY_H
 #define SYNC_HOST_PEER_HISTORY_H
 
 #include "sync/host/backlog_age.h"
 #include "sync/host/flapping.h"
-#include "sync/host/site.h"
+#include "sync/host/stall.h"
+
+struct sync_conn;
+struct sync_site;
 
 struct peer_history {
-	struct list node;
-	char name[ENROL_NAME_BYTES_MAX + 1]; /* of the site, also at the site itself */
-
 	/* The results, as of the last tick. */
 	enum stall_cause cause;
 	int64_t stalled_ms;
@@ -35,17 +32,15 @@ struct peer_history {
 	int64_t inbound_since_ms; /* when the peer announced what is still missing; or 0 */
 };
 
-enum err peer_histories_init(struct sync_site *site);
-void peer_histories_free(struct sync_site *site);
 /* Call once a second, after updating the status of the connections.  Logs each change of cause. */
-void peer_histories_tick(struct sync_site *site);
+void peer_history_tick(struct sync_site *site);
 /* Connections that kedge ends on purpose, as for a pause, are not a stall. */
-void peer_histories_excuse(struct sync_site *site);
-/* Returns a peer that is stalled, whether it is connected or not; or NULL. */
-const struct peer_history *peer_histories_stalled(const struct sync_site *site);
+void peer_history_excuse(struct sync_site *site);
+/* Returns the history if the peer is stalled, whether it is connected or not; or NULL. */
+const struct peer_history *peer_history_stalled(const struct sync_site *site);
 
 /* Sets conn->history. */
-enum err peer_history_attach(struct sync_conn *conn);
+void peer_history_attach(struct sync_conn *conn);
 /* Call while the engine still has conn->peer. */
 void peer_history_detach(struct sync_conn *conn);
 

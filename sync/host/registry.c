@@ -266,9 +266,9 @@ static void remember(struct sync_daemon *daemon)
 
 /* --- the site --------------------------------------------------------------------------------- */
 
-static bool is_said(const struct sync_daemon *daemon, const struct daemon_site *site)
+static bool is_said(const struct sync_daemon *daemon)
 {
-	return !bytes_equal(rules_registry(rules_of_site(daemon, site)), BYTES_LITERAL(USUAL));
+	return !bytes_equal(rules_registry(daemon->rules), BYTES_LITERAL(USUAL));
 }
 
 void registry_choose(struct sync_daemon *daemon, struct daemon_site *site,
@@ -278,12 +278,12 @@ void registry_choose(struct sync_daemon *daemon, struct daemon_site *site,
 
 	if (!registry->is_sure)
 		remember(daemon);
-	if (registry->prefix[0] && is_said(daemon, site))
+	if (registry->prefix[0] && is_said(daemon))
 		log_warn("sync: no objects of this site are replicated, because `registry:` was "
 			 "added to the rule file after the site's prefix was detected. Remove that "
 			 "line",
 			 LOG_STRING("prefix", registry->prefix));
-	if (!registry->is_sure && !is_said(daemon, site))
+	if (!registry->is_sure && !is_said(daemon))
 		look_again(daemon);
 	if (!registry->prefix[0]) {
 		markers_save_prefix(daemon->data_dir, "");
@@ -304,7 +304,7 @@ struct bytes registry_below(const struct daemon_site *site)
 {
 	if (!site->daemon->hub && site->space[0])
 		return BYTES_LITERAL("/");
-	return rules_registry(rules_of_site(site->daemon, site));
+	return rules_registry(site->daemon->rules);
 }
 
 /* The next engine chooses anew. */
@@ -365,11 +365,10 @@ void registry_tick(struct sync_daemon *daemon)
 
 	if (!site || site->is_replaced)
 		return;
-	judge_rule_file(registry, is_said(daemon, site));
-	if (is_said(daemon, site) ||
-	    (registry->is_sure && (!registry->prefix[0] || site->space[0])))
+	judge_rule_file(registry, is_said(daemon));
+	if (is_said(daemon) || (registry->is_sure && (!registry->prefix[0] || site->space[0])))
 		check_for_move(daemon, site);
-	if (is_said(daemon, site))
+	if (is_said(daemon))
 		return;
 	if (!registry->is_sure && !site->is_removed &&
 	    registry->head != store_settled(daemon->store))

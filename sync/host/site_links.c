@@ -42,9 +42,8 @@ enum err sync_site_up(struct sync_site *site, struct link *link)
 	conn->up_ms = conn->heard_ms = daemon_now_ms();
 	link_set_context(link, conn);
 	site->connecting = conn;
-	e = peer_history_attach(conn);
-	if (!e)
-		e = engine_connected(site->engine, &conn->peer);
+	peer_history_attach(conn);
+	e = engine_connected(site->engine, &conn->peer);
 	site->connecting = NULL;
 	if (e) {
 		peer_history_detach(conn);
@@ -116,7 +115,7 @@ bool sync_site_is_catching_up(const struct sync_site *site)
 
 void sync_site_close_links(struct sync_site *site, const char *why)
 {
-	peer_histories_excuse(site);
+	peer_history_excuse(site);
 	list_for_each (node, &site->conns)
 		link_close(container_of(node, struct sync_conn, node)->link, why);
 }

@@ -56,7 +56,7 @@ const char *status_name(const struct daemon_site *site, const struct sync_conn *
 		return "failed";
 	if (pause_is_on(site->daemon, site->site->name))
 		return "paused";
-	return peer_histories_stalled(site->site) ? "stalled" : "disconnected";
+	return peer_history_stalled(site->site) ? "stalled" : "disconnected";
 }
 
 static void put_stall(struct out *out, const struct peer_history *history)
@@ -190,7 +190,7 @@ static void put_other_box(struct out *out, const struct boxes *boxes)
 static void put_idle(struct out *out, struct daemon_site *site, bool is_connected)
 {
 	bool is_paused = pause_is_on(site->daemon, site->site->name);
-	const struct peer_history *stalled = peer_histories_stalled(site->site);
+	const struct peer_history *stalled = peer_history_stalled(site->site);
 
 	if (!is_connected) {
 		out_format(out, "state", "not linked");
@@ -215,7 +215,7 @@ const char *status_name_of_row(const json_t *row, bool is_known, bool is_paused)
 		return "unknown";
 	if (!is_connected && is_paused)
 		return "paused";
-	if (!status || !strcmp(status, "paused")) /* from an older hub, or resumed since */
+	if (!status || !strcmp(status, "paused")) /* not reported, or resumed since */
 		return is_connected ? "connected" : "disconnected";
 	return status;
 }
@@ -237,7 +237,7 @@ static void put_site(struct out *out, struct daemon_site *site)
 	out_begin(out, NULL);
 	if (!site->daemon->is_hub) /* whose name alone would be taken for whom it talks to */
 		out_format(out, "peer", "hub");
-	out_format(out, "site", "%s", site->site->name[0] ? site->site->name : "(all shared)");
+	out_format(out, "site", "%s", site->site->name);
 	out_format(out, "engine", "%s", engine_state(site));
 	put_failure(out, site->site->name, site->is_removed ? NULL : sync_site_failure(site->site));
 	if (conn)
@@ -282,11 +282,11 @@ void status_put_own_role(struct sync_daemon *daemon, struct out *out)
 		if (daemon->options.advertise[0])
 			out_format(out, "sync-advertise", "%s", daemon->options.advertise);
 	} else {
-		const struct gates *gates = rules_gates_at(daemon->rules[PROFILE_TWIN], 0);
+		const struct gates *gates = rules_gates_at(daemon->rules, 0);
 
 		out_format(out, "role", "site");
 		out_format(out, "site", "%s", daemon->identity.name);
-		out_format(out, "profile", "%s", rules_profile_words[daemon->identity.profile]);
+		out_format(out, "profile", "%s", enrol_profile_name(daemon->identity.is_shared));
 		out_format(out, "hub", "%s",
 			   has_link_failure(daemon)
 				   ? ADVICE(daemon->hub_state, daemon->identity.name)

@@ -34,7 +34,7 @@ static void close_outdated_links(struct sync_site *site, const char *serial)
 
 		if (!strcmp(link_peer(link)->own_serial, serial))
 			continue;
-		peer_histories_excuse(site);
+		peer_history_excuse(site);
 		link_close(link, "the hub's certificate changed");
 	}
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cards.h - the Site objects of a hub (sync/kube/site_card.h), kept up to date.
  *
- * Each site of profile twin has one in two places: in its twin, for whoever steers that cluster,
+ * Each site has one in two places: in its twin, for whoever steers that cluster,
  * and in the hub's own registry, where an apiserver shows all sites.  Both places get the
  * definition first, once a start.
  *

@@ -99,7 +99,7 @@ static bool write_versions(const struct fleet *fleet, struct buffer *out)
 			fits = buffer_append_format(
 				out,
 				"kedge_site_info{site=\"%s\",profile=\"%s\",version=\"%s\"} 1\n",
-				site->enrolled.name, rules_profile_words[site->enrolled.profile],
+				site->enrolled.name, enrol_profile_name(site->enrolled.is_shared),
 				site->version);
 	}
 	return fits;

@@ -75,7 +75,7 @@ void fleet_rows_read(struct fleet *fleet)
 		site->is_linked_elsewhere = object_json_is(row, "state", "linked");
 		site->is_engine_dead_elsewhere = object_json_is(row, "engine", "failed");
 		site->has_duplicate_elsewhere = json_object_get(row, "kept-out");
-		if (site->enrolled.profile == PROFILE_TWIN) {
+		if (!site->enrolled.is_shared) {
 			bool is_known = row ? is_fresh : is_whole;
 			bool is_paused = pause_is_on(fleet->daemon, site->enrolled.name);
 

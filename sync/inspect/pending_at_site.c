@@ -149,10 +149,8 @@ static void put_unnamed(struct reply *reply, int64_t count)
 	out_number(&reply->out, "count", count);
 	out_format(&reply->out, "reason", "%s", held_reason_name(HELD_REASON_UNKNOWN));
 	out_format(&reply->out, "why",
-		   "the hub cannot know which changes these are or why they are held, because %s",
-		   report_of(reply)->set_count
-			   ? "they fit into the site's report only after others have been decided"
-			   : "the site runs release 0.4.0 or earlier");
+		   "the hub cannot know which changes these are or why they are held, because "
+		   "they fit into the site's report only after others have been decided");
 	out_truth(&reply->out, "hub-may-decide", false);
 	end_row(reply, AT_SITE);
 }

@@ -186,7 +186,7 @@ void rules_out_table(const struct rules *rules, struct out *out)
 		return;
 	}
 	slice_hex(hash, sizeof(hash), text);
-	out_bytes(out, "profile", bytes_of_string(rules_profile_words[rules_profile_of(rules)]));
+	out_bytes(out, "profile", BYTES_LITERAL("twin"));
 	out_bytes(out, "registry", rules_registry(rules));
 	out_bytes(out, "hash", bytes_of_string(text));
 	rules_out_gates(rules, out);

@@ -38,7 +38,7 @@ struct metric {
 
 static int64_t lag_ms(const struct sync_site *site, const struct sync_conn *conn)
 {
-	const struct peer_history *history = conn ? conn->history : peer_histories_stalled(site);
+	const struct peer_history *history = conn ? conn->history : peer_history_stalled(site);
 
 	return history ? history->lag_ms : 0;
 }
@@ -49,7 +49,7 @@ METRIC_VALUE(lag_revisions, status->lag_revisions)
 METRIC_VALUE(lag_seconds, (double)lag_ms(site->site, conn) / 1000)
 METRIC_VALUE(last_even, (double)site->site->counters.even_ms / 1000)
 METRIC_VALUE(too_large, status->too_large[0] != 0)
-METRIC_VALUE(stalled, !site->is_removed && peer_histories_stalled(site->site))
+METRIC_VALUE(stalled, !site->is_removed && peer_history_stalled(site->site))
 METRIC_VALUE(stalled_by_reserve, conn && conn->history->cause == STALL_HUB_RESERVE)
 METRIC_VALUE(oversized, site->site->counters.conflicts.oversized)
 METRIC_VALUE(bytes_sent, status->bytes_sent)
@@ -143,7 +143,7 @@ static const struct metric metrics[] = {
 	{"engine_dead", "1 if the sync engine stopped after a fault.", dead},
 };
 
-/* The shared profile has many connections.  A stalled one is reported first, then the slowest. */
+/* A copy of a site adds a connection.  A stalled one is reported first, then the slowest. */
 static const struct sync_conn *worst_conn(struct daemon_site *site)
 {
 	const struct sync_conn *worst = NULL;

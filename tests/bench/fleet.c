@@ -434,7 +434,7 @@ static void open_store(const char *scratch)
 	char problem[STORE_PROBLEM_BYTES];
 
 	moved.fn = on_moved;
-	if (loop_new(&loop) || stampers_new(&stampers) || rules_builtin(PROFILE_TWIN, &rules))
+	if (loop_new(&loop) || stampers_new(&stampers) || rules_builtin(&rules))
 		fleet_die("out of memory");
 	config.stamp = stampers_hook(stampers);
 	if (store_open(&config, &store, problem))

@@ -36,7 +36,6 @@ static void enter(const struct pair *ca, struct site_list *list, EVP_PKEY *key, 
 	    getrandom(site->cluster.bytes, SITE_BYTES, 0) != SITE_BYTES)
 		fleet_die("no certificate for a site");
 	site->state = SITE_JOINED;
-	site->profile = PROFILE_TWIN;
 	site->added_s = site->joined_s = site->token_expires_s = now_s;
 	site->expires_s = order.until_s;
 	member->cluster = site->cluster;

@@ -41,7 +41,7 @@ int LLVMFuzzerInitialize(int *arg_count, char ***args)
 {
 	(void)arg_count, (void)args;
 	fuzz_quiet();
-	fuzz_must(!rules_builtin(PROFILE_TWIN, &rules));
+	fuzz_must(!rules_builtin(&rules));
 	return 0;
 }
 

@@ -56,7 +56,7 @@ int LLVMFuzzerInitialize(int *arg_count, char ***args)
 {
 	(void)arg_count, (void)args;
 	fuzz_quiet();
-	fuzz_must(!rules_builtin(PROFILE_TWIN, &rules));
+	fuzz_must(!rules_builtin(&rules));
 	return 0;
 }
 
@@ -408,7 +408,7 @@ static void check_row_meta(struct bytes value)
 	struct row_meta meta;
 
 	if (value.size && !row_meta_decode(value, &work.arena, &meta))
-		fuzz_must(is_spent == (!meta.state.size && !meta.claim_count && !meta.overlaid));
+		fuzz_must(is_spent == (!meta.state.size && !meta.claims.size && !meta.overlaid));
 }
 
 /* An owner lies within the record. */

@@ -256,7 +256,7 @@ static void take_namespace(struct fuzz_input *input, char text[128])
 
 static void take_program(struct fuzz_input *input, struct program *program)
 {
-	static const char *const profiles[] = {"twin", "shared"};
+	static const char *const profiles[] = {"twin", "Twin"};
 
 	*program = (struct program){.profile = PICK(input, profiles)};
 	for (unsigned left = fuzz_below(input, ROWS_MAX); left > 0; left--)

@@ -65,7 +65,7 @@ int LLVMFuzzerInitialize(int *arg_count, char ***args)
 {
 	(void)arg_count, (void)args;
 	fuzz_quiet();
-	fuzz_must(!rules_builtin(PROFILE_TWIN, &rules));
+	fuzz_must(!rules_builtin(&rules));
 	rig_open(&rig);
 	/* The exit handler of OpenSSL must run after the writer thread has freed its state. */
 	fuzz_must(OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CRYPTO_STRINGS, NULL));
@@ -400,8 +400,6 @@ static void check_staged(struct bytes value)
 	set_record(&rig, stage_record(&stage, BYTES_LITERAL("a")), value);
 	e = stage_get(&stage, BYTES_LITERAL("a"), &rig.arena, &staged);
 	fuzz_must(e ? e == ERR_DAMAGED : staged.entry.key.size && staged.fetched_ms >= 0);
-	if (!e)
-		claims_fini(&staged.claims);
 }
 
 /* The hub can send every decision that it has loaded. */

@@ -87,7 +87,7 @@ static void side_init(struct endpoint *side)
 	};
 	side->engine.deltas = deltas;
 	side->peer.engine = &side->engine;
-	side->peer.is_known = side->peer.transfers.takes_segments = true;
+	side->peer.is_known = true;
 	list_init(&side->engine.peers);
 	list_append(&side->engine.peers, &side->peer.node);
 	reconnect(side);

@@ -13,7 +13,7 @@
 #define IN_RULE_FILE "under `gates:` in this site's rule file (sync-rules), and restart kedge"
 
 /* Returns NULL if the file cannot be loaded, which the check of the configuration reports. */
-static struct rules *load_rules(const struct config *config, enum rules_profile profile)
+struct rules *doctor_configured_rules(const struct config *config)
 {
 	struct buffer text = BUFFER_INIT(RULES_FILE_BYTES_MAX);
 	char problem[RULES_PROBLEM_BYTES];
@@ -25,10 +25,7 @@ static struct rules *load_rules(const struct config *config, enum rules_profile 
 		 rules_parse(buffer_bytes(&text), &rules, problem));
 
 	buffer_fini(&text);
-	if (has_failed || (rules && rules_profile_of(rules) == profile))
-		return rules;
-	rules_free(rules);
-	return rules_builtin(profile, &rules) ? NULL : rules;
+	return has_failed || rules || !rules_builtin(&rules) ? rules : NULL;
 }
 
 /* A setting in the rule file is the operator's decision, and gets no warning. */
@@ -76,14 +73,9 @@ static void describe_limit(struct doctor *doctor, struct bytes configured, const
 			     "become root on this site's nodes");
 }
 
-struct rules *doctor_configured_rules(const struct config *config)
-{
-	return load_rules(config, PROFILE_TWIN);
-}
-
 struct rules *doctor_twin_rules(const struct config *config)
 {
-	struct enrol_identity identity = {.profile = PROFILE_TWIN};
+	struct enrol_identity identity = {.is_shared = false};
 	char problem[ENROL_PROBLEM_BYTES];
 	struct enrol_self *self = NULL;
 
@@ -92,13 +84,13 @@ struct rules *doctor_twin_rules(const struct config *config)
 	if (self)
 		enrol_self_identity(self, &identity);
 	enrol_self_close(self);
-	return identity.profile == PROFILE_TWIN ? load_rules(config, PROFILE_TWIN) : NULL;
+	return identity.is_shared ? NULL : doctor_configured_rules(config);
 }
 
 void doctor_credentials(struct doctor *doctor, const struct enrol_identity *identity,
 			const json_t *status)
 {
-	struct rules *rules = load_rules(doctor->config, identity->profile);
+	struct rules *rules = identity->is_shared ? NULL : doctor_configured_rules(doctor->config);
 
 	if (rules) {
 		check_settings(doctor, rules);

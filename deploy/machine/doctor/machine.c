@@ -98,21 +98,12 @@ void doctor_sqlite(struct doctor *doctor)
 
 static void judge_status(struct doctor *doctor, const json_t *status)
 {
-	const char *alarms = json_string_value(json_object_get(status, "alarms"));
 	const char *because = json_string_value(json_object_get(status, "because"));
 
 	if (because)
 		findings_say(doctor->findings, FINDING_WRONG, "server",
 			     json_string_value(json_object_get(status, "do")),
 			     "writes are refused: %s", because);
-	else if (alarms) /* an older server */
-		findings_say(doctor->findings, FINDING_WRONG, "server",
-			     !strcmp(alarms, "CORRUPT")
-				     ? "run kedge check, then kedge repair"
-				     : "free some disk space, then run etcdctl compact REVISION, "
-				       "etcdctl "
-				       "defrag and etcdctl alarm disarm",
-			     "the %s alarm is raised, so writes are refused", alarms);
 	else if (json_is_false(json_object_get(json_object_get(status, "pair-status"), "serves")))
 		findings_say(doctor->findings, FINDING_WARNING, "server", "run kedge pair status",
 			     "running, but not serving clients");

@@ -7,23 +7,10 @@
 #include "shim/pair/state.h"
 #include "sync/core/object/object_json.h"
 
-/* Release 0.3.0 reports only the role, in these words. */
-static void check_old_server(struct doctor *doctor, const char *role)
-{
-	if (!strcmp(role, "leads the pair") || !strcmp(role, "follows the other box"))
-		findings_say(doctor->findings, FINDING_OK, "pair", NULL, "the members are in sync");
-	else
-		findings_say(doctor->findings, FINDING_WRONG, "pair",
-			     "run kedge pair status on both members",
-			     "the members are not in sync");
-}
-
 void doctor_pair(struct doctor *doctor, const json_t *status)
 {
 	const json_t *pair = json_object_get(status, "pair-status");
 
-	if (!pair && json_object_get(status, "pair"))
-		check_old_server(doctor, object_json_text(status, "pair"));
 	if (!strcmp(object_json_text(pair, "replication"), "in sync"))
 		findings_say(doctor->findings, FINDING_OK, "pair", NULL,
 			     "the members are in sync (role of this member: %s)",

@@ -93,8 +93,6 @@ static int64_t back_off_s(struct report_pace *pace, const struct report_interval
 
 	if (outcome == REPORT_UNREACHABLE)
 		return ++pace->unreachable_calls < EAGER_CALLS ? 0 : intervals->unreachable_s;
-	if (outcome == REPORT_UNSUPPORTED)
-		return intervals->unwanted_max_s;
 	pace->refused_calls++;
 	if (outcome == REPORT_REVOKED)
 		return MIN(doubled_s, intervals->unwanted_max_s);

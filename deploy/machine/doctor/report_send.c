@@ -57,7 +57,6 @@ struct report_sender {
 static const char *const outcome_names[] = {[REPORT_SENT] = "sent",
 					    [REPORT_REFUSED] = "refused",
 					    [REPORT_REVOKED] = "revoked",
-					    [REPORT_UNSUPPORTED] = "unsupported",
 					    [REPORT_UNREACHABLE] = "unreachable"};
 
 /* --- the identity and the route --------------------------------------------------------------- */

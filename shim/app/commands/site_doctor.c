@@ -132,8 +132,7 @@ static void print_site(const json_t *site)
 		print_machine(json_array_get(machines, i));
 	if (!json_array_size(machines) && is_set(site, "joined") && is_set(site, "complete"))
 		puts("No machine has sent a report, so the state of the machines is unknown.\n"
-		     "Each needs a kedge newer than 0.5.0, and `systemctl enable --now "
-		     "kedge-check.timer`.");
+		     "Run `systemctl enable --now kedge-check.timer` on each of them.");
 	print_promotion(json_object_get(site, "promotion"));
 }
 

@@ -40,7 +40,7 @@ static enum err read_rules(const char *path, struct rules **ret_rules, char prob
 	enum err e;
 
 	if (!path[0])
-		return rules_builtin(PROFILE_TWIN, ret_rules);
+		return rules_builtin(ret_rules);
 	error = small_file_take(input_open(path, INPUT_WAIT_MS), &text);
 	e = error ? ERR_STORAGE : rules_parse(buffer_bytes(&text), ret_rules, why);
 	buffer_fini(&text);
@@ -227,7 +227,7 @@ static enum err open_journal(struct program *program)
 		.host = {.now_ms = now_ms, .random = no_random, .notice = handle_notice}};
 	struct inspect_config inspect = {
 		.store = program->store, .context = program, .decide = decide};
-	enum err e = rules_builtin(PROFILE_TWIN, &merge->shown_rules);
+	enum err e = rules_builtin(&merge->shown_rules);
 
 	config.ledger.rules = merge->shown_rules;
 	if (!e)

@@ -10,7 +10,7 @@
 /* The first byte of a message. */
 #define MESSAGE_REQUEST 1
 #define MESSAGE_IDENTITY 2
-#define MESSAGE_READS_KEYS 3 /* precedes the others since 0.6.0; see site_keys_note_peer() */
+#define MESSAGE_READS_KEYS 3 /* precedes the others, and resets what they have said */
 #define MESSAGE_LEADS 4 /* follows it if the sender leads */
 #define MESSAGE_STORED 5 /* the SHA-256 of the leader's bundle, and the merged one if it differs */
 #define MESSAGE_ERROR 6 /* why the sender cannot read or store its files; empty: it can again */

@@ -55,10 +55,10 @@ static int connect_and_send(const char *path, struct bytes request, char problem
 	if (fd < 0 || send(fd, request.data, request.size, MSG_NOSIGNAL) != (ssize_t)request.size) {
 		snprintf(problem, PROBLEM_BYTES, "cannot connect to the hub at %.200s: %s. %s",
 			 path, strerror(errno),
-			 errno == EACCES ? "Run `kedge twin SITE` as root or as the hub's user"
-					 : "Run `kedge twin SITE` on the hub's machine with the "
-					   "hub's --config-file, and check that the hub is running "
-					   "and newer than 0.4.0");
+			 errno == EACCES
+				 ? "Run `kedge twin SITE` as root or as the hub's user"
+				 : "Run `kedge twin SITE` on the hub's machine with the "
+				   "hub's --config-file, and check that the hub is running");
 		if (fd >= 0)
 			close(fd);
 		fd = -1;

@@ -18,7 +18,6 @@ struct request_flag {
 	const char *name;
 	const char **value; /* NULL: the flag is a switch */
 	bool *is_set;
-	const char *alias; /* The commands of 0.2.0 and 0.3.0 send the words as they were typed. */
 	const char *implied; /* the value if none follows; NULL: a value is required */
 	bool is_given;
 };
@@ -72,7 +71,7 @@ static bool take_flag(struct request_parser *parser, const char *word, const cha
 	char name[NAME_BYTES];
 
 	snprintf(name, sizeof(name), "%.*s", (int)strcspn(word, "="), word);
-	while (flag->name && strcmp(flag->name, name) != 0 && !list_contains(flag->alias, name))
+	while (flag->name && strcmp(flag->name, name) != 0)
 		flag++;
 	flag->is_given = true;
 	if (!flag->name) {
@@ -97,8 +96,7 @@ static bool take_flag(struct request_parser *parser, const char *word, const cha
 
 static bool takes(const struct request_type *type, const char *entry)
 {
-	return list_contains("--output|--json", entry) || list_contains(type->frozen, entry) ||
-	       list_contains(type->added, entry);
+	return list_contains("--output|--json", entry) || list_contains(type->takes, entry);
 }
 
 static void match_type(struct request_parser *parser, const struct request_type *types,
@@ -188,9 +186,9 @@ bool request_parse(const struct request_type *types, char *const *words, int wor
 		{"--json", .is_set = &parser.is_json},
 		{"--kind", .value = &request->question.kind},
 		{"--limit", .value = &parser.limit},
-		{"--namespace", .value = &request->question.namespace, .alias = "-n"},
+		{"--namespace", .value = &request->question.namespace},
 		{"--namespaces", .value = &request->namespaces},
-		{"--output", .value = &parser.output, .alias = "-o"},
+		{"--output", .value = &parser.output},
 		{"--peer", .value = &parser.peer, .implied = ""},
 		{"--peer-address", .value = &request->peer_addresses},
 		{"--peer-is-off", .is_set = &request->is_peer_off},

@@ -7,11 +7,34 @@
 #include "sync/core/engine/engine.h"
 #include "sync/core/limits.h"
 #include "sync/enrol/identity_damage.h"
+#include "sync/enrol/join.h"
 #include "sync/host/pair_role.h"
+
+#include <stdio.h>
+
+bool sync_stop_is_shared_site(const struct config *config)
+{
+	struct enrol_identity identity = {.is_shared = false};
+	char problem[ENROL_PROBLEM_BYTES];
+	struct enrol_self *self = NULL;
+
+	if (!enrol_self_open(config->data_dir, &self, problem) && self)
+		enrol_self_identity(self, &identity);
+	enrol_self_close(self);
+	return identity.is_shared;
+}
 
 const char *sync_stop_cause(const struct config *config, char problem[PROBLEM_BYTES])
 {
-	return config->sync_etcd[0] ? NULL : identity_damage_find(config->data_dir, problem);
+	const char *damaged;
+
+	if (config->sync_etcd[0])
+		return NULL;
+	damaged = identity_damage_find(config->data_dir, problem);
+	if (damaged || !sync_stop_is_shared_site(config))
+		return damaged;
+	snprintf(problem, PROBLEM_BYTES, "this site has the profile shared, which was removed");
+	return "site.pem";
 }
 
 /* Keeps the log as an engine does for an absent peer, and within the same limits.  If the database
@@ -34,7 +57,8 @@ enum err sync_stop_begin(struct program *program)
 	if (e)
 		return e;
 	hold_log(program);
-	log_error("sync is stopped because a file is damaged",
+	log_error(program->is_shared_site ? "sync is stopped until this site joins again"
+					  : "sync is stopped because a file is damaged",
 		  LOG_STRING("error", program->sync_damage));
 	return program->pair ? pair_duty_forget_watermarks(program->config.data_dir) : ERR_OK;
 }

@@ -120,6 +120,7 @@ static bool open_sync_unless_damaged(struct program *program)
 	program->damaged_sync_file = sync_stop_cause(&program->config, program->sync_damage);
 	if (!program->damaged_sync_file)
 		return is_open && open_sync(program);
+	program->is_shared_site = sync_stop_is_shared_site(&program->config);
 	program->problem[0] = 0;
 	return true;
 }

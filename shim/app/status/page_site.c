@@ -200,8 +200,8 @@ static void put_machines(struct html *html, const json_t *site)
 	else if (!json_array_size(machines))
 		html_raw(html,
 			 "<p class=\"table none\" id=unreported>No machine of this site has sent a"
-			 " report. A machine reports if it has joined, runs a release newer than"
-			 " 0.5.0, and has <code>kedge-check.timer</code> enabled.</p>");
+			 " report. A machine reports if it has joined and"
+			 " has <code>kedge-check.timer</code> enabled.</p>");
 	for (size_t i = 0; i < json_array_size(machines); i++)
 		put_machine(html, json_array_get(machines, i), json_object_get(site, "now"));
 }

@@ -124,7 +124,10 @@ static void add_files(const struct program *program, const struct self_report *r
 {
 	const char *stopped_by = program->damaged_sync_file, *rescue = problems->rescue;
 
-	if (stopped_by)
+	if (program->is_shared_site)
+		problems_report(problems, problem_of(PROBLEM_SYNC_UNSUPPORTED, SHARED_SITE_REMEDY),
+				"Sync is stopped: %s.", program->sync_damage);
+	else if (stopped_by)
 		problems_report(problems,
 				problem_of(PROBLEM_STATE_FILE_INVALID,
 					   "Correct the file, or restore it from a backup. kedge "

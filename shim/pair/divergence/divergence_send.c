@@ -41,8 +41,7 @@ static bool must_send(const struct divergence_send *sender)
 	    election->other.role != PAIR_DEGRADED || sender->core->is_jumping)
 		return false;
 	if (is_demoted(election)) /* The comparison shows which writes are kept. */
-		return !sender->is_sent &&
-		       (!election->other.has_lineage || election->comparison.is_known);
+		return !sender->is_sent && election->comparison.is_known;
 	return election_yields(election) && election->facts.fork && !election->is_sent;
 }
 

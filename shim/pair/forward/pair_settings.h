@@ -3,8 +3,8 @@
  *
  * With different values, a request succeeds or fails depending on which member leads.  A mismatch
  * is logged and exported as a metric.  It never stops replication, because changing an option takes
- * a restart of one member after the other.  An option that only one member reports is not compared;
- * 0.3.0 reports none.  The last result stays while the other member is disconnected.
+ * a restart of one member after the other.  An option that only one member reports is not compared.
+ * The last result stays while the other member is disconnected.
  *
  * Threads: any, after pair_settings_init() and pair_settings_load(). */
 #ifndef SHIM_PAIR_FORWARD_PAIR_SETTINGS_H

@@ -10,7 +10,9 @@
 #include "shim/pair/transport/transport_internal.h"
 
 #include <stdio.h>
+#include <string.h>
 
+#define OLDEST_RELEASE "0.6.0" /* Older members cannot take part in a repair or a client wait. */
 #define WAITING_BYTES (64 * KIB) /* limits the kernel's queue, so heartbeats can overtake */
 #define ALIVE_BEATS 4		 /* a process with a heartbeat this recent counts as alive */
 #define DUPLICATE_BEATS 6		 /* refusals that last this long prove a second machine */
@@ -110,7 +112,8 @@ void handshake_handle_hello(struct transport_conn *conn, const Kedge__Pair__Pair
 	struct transport *transport = conn->transport;
 	char why[192];
 
-	if (hello->version < TRANSPORT_VERSION_OLDEST || hello->oldest > TRANSPORT_VERSION) {
+	if (hello->version < TRANSPORT_VERSION_OLDEST || hello->oldest > TRANSPORT_VERSION ||
+	    strverscmp(hello->kedge, OLDEST_RELEASE) < 0) {
 		snprintf(why, sizeof(why),
 			 "the other member runs kedge %.40s, which is too %s for this member."
 			 " Install the same version on both",

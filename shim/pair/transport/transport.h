@@ -55,7 +55,7 @@ enum transport_channel {
 	TRANSPORT_CONTROL,    /* the election and settings */
 	TRANSPORT_FORWARD,    /* client requests and role confirmations */
 	TRANSPORT_STREAM,     /* groups */
-	TRANSPORT_IDENTITY,   /* the sync identity; older releases drop this channel and the next */
+	TRANSPORT_IDENTITY,   /* the sync identity */
 	TRANSPORT_DIVERGENCE, /* the merge after a split brain (divergence_send.h) */
 	TRANSPORT_DONOR,      /* rows for a repair (donor.h) */
 	TRANSPORT_CHANNELS

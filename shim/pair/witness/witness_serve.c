@@ -24,7 +24,7 @@
 
 #define TOKEN_MISSING                                                                              \
 	"the witness requires a token to register a pair. Pass it to `kedge pair create` or"       \
-	" `kedge pair set` with --witness-token-file (upgrade kedge 0.3.0 first)"
+	" `kedge pair set` with --witness-token-file"
 #define TOKEN_WRONG                                                                                \
 	"the witness token is wrong or has changed. Pass the current token to `kedge pair create`" \
 	" or `kedge pair set` with --witness-token-file"

@@ -49,18 +49,14 @@ bool vector_encode(const struct vector *vector, struct buffer *buffer);
 /* Reads one vector off the front; ret_vector is the caller's to end, and empty on an error. */
 enum err vector_decode(struct wire *wire, struct vector *ret_vector);
 
-/* What a merge holds against a dot that one side lacks: the sender's vector at the position of the
- * message, and while a comparison of states is under way the vector its peer had pinned, for the
- * keys that were already taken over from it. */
+/* The writes that one side of a merge has seen of the key. */
 struct context {
 	const struct vector *vector;
-	const struct vector *session; /* NULL: none */
 };
 
 static inline bool context_has(const struct context *context, const struct dot *dot)
 {
-	return vector_has(context->vector, dot) ||
-	       (context->session && vector_has(context->session, dot));
+	return vector_has(context->vector, dot);
 }
 
 #endif

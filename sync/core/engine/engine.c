@@ -301,7 +301,7 @@ static enum err load(struct engine *engine)
 	if (!e)
 		e = clock_load(&engine->clock, reader);
 	if (!e)
-		e = claims_load(&engine->claims, reader);
+		e = claims_load(engine);
 	if (!e)
 		e = load_peers(engine);
 	if (!e)

@@ -105,7 +105,6 @@ struct engine_config {
 	 * says does not count. */
 	bool is_handed_over;
 	bool accepts_hub_decisions;
-	bool checks_receipts;	  /* The host does, and the hello says so. */
 	int64_t compare_every_ms; /* periodic comparison of states; 0: off */
 	unsigned heartbeat_s;	  /* heartbeat_delay.h; 0: as the rules say */
 	size_t window_bytes;	  /* of rows told at a time, in windows and pages; 0: the default */
@@ -250,11 +249,11 @@ struct peer_status {
 	uint64_t run_before;
 	uint64_t turn;
 	bool ready;
-	bool is_comparing;	/* a full resync in either direction, other than a mere check */
-	bool is_transferring;	/* such a resync, or a window in segments */
-	bool checks_receipts;	/* as its hello says */
-	bool supports_access;	/* as its hello says */
-	bool is_outdated;	/* the link is to be closed and made anew */
+	bool is_comparing;    /* a full resync in either direction, other than a mere check */
+	bool is_transferring; /* such a resync, or a window in segments */
+	bool is_too_old;      /* The peer's release is refused. */
+	char release[HEALTH_VERSION_BYTES_MAX + 1]; /* as its hello says; may be empty */
+	bool is_outdated;			    /* the link is to be closed and made anew */
 	bool is_displaced;	/* ... or for good: another server has the peer's identity now */
 	bool has_more;		/* it has told of writes that are not here yet */
 	bool is_even;		/* nothing is under way, and neither lacks what the other has */

@@ -8,7 +8,6 @@
 #define SYNC_CORE_ENGINE_ENTRY_H
 
 #include "sync/core/engine/engine.h"
-#include "sync/core/ledger/claims.h"
 #include "sync/core/ledger/key.h"
 #include "sync/core/reconcile/sequence.h"
 
@@ -38,14 +37,11 @@ static inline size_t row_bytes(struct bytes key, const struct apply_row *row)
 	return row->live ? key.size + row->meta.size + row->kv.value.size : row->meta.size;
 }
 
-/* Fills meta, live, value, digest and claims; touches stay the caller's. */
-enum err entry_make(const struct engine *engine, const struct claims *claims,
-		    const struct apply_row *row, struct arena *arena, struct entry *ret_entry);
-/* The claims that entries name, with vectors of their own. */
-enum err entry_claims(const struct claims *known, const struct entry *entries, size_t count,
-		      struct arena *arena, struct claim **ret_claims, size_t *ret_count);
-/* What two sites compare of a key: its state, and which of these claims it has. */
-enum err entry_hash(const struct engine *engine, const struct claims *counted,
-		    const struct apply_row *row, struct arena *arena, struct state_hash *ret_hash);
+/* Fills meta, live, value and digest; touches stay the caller's. */
+enum err entry_make(const struct engine *engine, const struct apply_row *row, struct arena *arena,
+		    struct entry *ret_entry);
+/* Hashes the state of a key, which is what two peers compare. */
+enum err entry_hash(const struct engine *engine, const struct apply_row *row, struct arena *arena,
+		    struct state_hash *ret_hash);
 
 #endif

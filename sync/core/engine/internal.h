@@ -16,6 +16,7 @@
 #include "sync/core/engine/entry.h"
 #include "sync/core/engine/job.h"
 #include "sync/core/engine/life.h"
+#include "sync/core/engine/old_data/claims.h"
 #include "sync/core/engine/peer/reconnects.h"
 #include "sync/core/engine/peer/reserve.h"
 #include "sync/core/engine/peer/transfer.h"
@@ -23,7 +24,6 @@
 #include "sync/core/engine/review/review.h"
 #include "sync/core/engine/window/windows.h"
 #include "sync/core/ledger/breaker.h"
-#include "sync/core/ledger/claims.h"
 #include "sync/core/ledger/clock.h"
 #include "sync/core/ledger/mistakes.h"
 #include "sync/core/ledger/peer_record.h"
@@ -35,12 +35,6 @@
 #include "sync/core/message/delta.h"
 
 /* --- the engine ------------------------------------------------------------------------------- */
-
-enum rollback {
-	ROLLBACK_NONE,
-	ROLLBACK_DUE,
-	ROLLBACK_BEGUN, /* A release up to 0.5.0 has rewritten some of the rows. */
-};
 
 /* What is visible is made by the rules and hubs of now. */
 enum show {
@@ -89,7 +83,7 @@ struct engine {
 	int64_t definitions_end; /* above the newest that reads.h looked at; 0: none yet */
 	struct overlay_state overlay;
 	struct review_state review;
-	enum rollback rollback; /* a restored backup is to win: rollback.h */
+	bool rolls_back; /* A restored backup is to win (rollback.h). */
 	struct cover cover;
 	struct recovery_record recovery;
 	int64_t wait_began_ms;
@@ -159,10 +153,7 @@ struct engine_peer {
 	bool is_asked;	      /* for a sign of life */
 	bool owes_mismatches; /* A resync has found new ones, and the peer is not told yet. */
 	bool has_mismatches;  /* The peer has found new ones, and no comparison has begun since. */
-	bool takes_health;
-	bool tells_gated;
-	bool shares_held;
-	uint64_t held_sent; /* the digest of a report, or the number of a decision, that it has */
+	uint64_t held_sent;   /* the digest of a report, or the number of a decision, that it has */
 	struct list questions; /* to it, the oldest first: gated.h */
 	size_t question_count;
 	struct vector backlog[GROUPS]; /* of the time before this link: after_cut.h */

@@ -163,6 +163,6 @@ void engine_tell_health(struct engine_peer *peer, const struct health *health)
 {
 	struct message message = {.kind = MESSAGE_HEALTH, .as.health = *health};
 
-	if (peer->is_ready && peer->takes_health && !engine_is_over(peer->engine))
+	if (peer->is_ready && !engine_is_over(peer->engine))
 		engine_send(peer, &message);
 }

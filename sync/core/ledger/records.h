@@ -24,7 +24,7 @@
  *   merged-early                a twin has only a part of a resync (early_merge.h)
  *   holds                       all that comes in of the time of a cut waits, until it is here
  *   linked/SITE                 when the link to it was last up, where gates ask for that
- *   claims                      vectors that count for some keys (claims.h)
+ *   claims                      only in old data (sync/core/engine/old_data/claims.h)
  *   held/KEY                    merged but not shown, and why
  *   needs:KEY                   the prerequisites of a guarded deletion (held_record.h)
  *   withdrawn:KEY               protections that have ended here, but not at the peer (withdrawn.h)

@@ -13,6 +13,7 @@
 #define FLAG_OVERLAID 16
 #define FLAGS_ALL 31
 #define TAG_BYTES 8
+#define CLAIM_BYTES 8
 
 /* From one dot to the next: each actor once, its revisions as steps. */
 static size_t run_of(const struct dot *touches, size_t count)
@@ -60,25 +61,19 @@ static bool put_touches(struct buffer *buffer, const struct row_meta *row)
 	return fits;
 }
 
-static bool put_claims(struct buffer *buffer, const struct row_meta *row)
-{
-	return wire_put_number(buffer, row->claim_count) &&
-	       buffer_append(buffer,
-			     bytes_of(row->claims, row->claim_count * sizeof(*row->claims)));
-}
-
 enum err row_meta_encode(const struct row_meta *row, struct arena *arena, struct bytes *ret_bytes)
 {
 	struct buffer buffer = BUFFER_INIT(META_BYTES_MAX);
 	uint8_t flags = (row->merged ? FLAG_MERGED : 0) | (row->wildcard ? FLAG_WILDCARD : 0) |
 			(row->touch_count ? FLAG_TOUCHES : 0) |
-			(row->claim_count ? FLAG_CLAIMS : 0) | (row->overlaid ? FLAG_OVERLAID : 0);
-	bool fits = buffer_append(&buffer, bytes_of(&flags, 1)) &&
-		    buffer_append(&buffer, bytes_of(&row->tag, TAG_BYTES)) &&
-		    (!row->touch_count || put_touches(&buffer, row)) &&
-		    (!row->claim_count || put_claims(&buffer, row)) &&
-		    buffer_append(&buffer, row->state) &&
-		    arena_copy(arena, buffer_bytes(&buffer), ret_bytes);
+			(row->claims.size ? FLAG_CLAIMS : 0) | (row->overlaid ? FLAG_OVERLAID : 0);
+	bool fits =
+		buffer_append(&buffer, bytes_of(&flags, 1)) &&
+		buffer_append(&buffer, bytes_of(&row->tag, TAG_BYTES)) &&
+		(!row->touch_count || put_touches(&buffer, row)) &&
+		(!row->claims.size || wire_put_number(&buffer, row->claims.size / CLAIM_BYTES)) &&
+		buffer_append(&buffer, row->claims) && buffer_append(&buffer, row->state) &&
+		arena_copy(arena, buffer_bytes(&buffer), ret_bytes);
 
 	buffer_fini(&buffer);
 	return fits ? ERR_OK : fault(ERR_NOMEM, "the meta of a row");
@@ -115,20 +110,12 @@ static bool take_touches(struct wire *wire, struct arena *arena, struct row_meta
 	return true;
 }
 
-static bool take_claims(struct wire *wire, struct arena *arena, struct row_meta *row)
+static bool take_claims(struct wire *wire, struct row_meta *row)
 {
-	struct bytes ids;
 	uint64_t count;
 
-	if (!wire_take_number(wire, CLAIMS_MAX, &count) || !count ||
-	    !wire_take_fixed(wire, count * sizeof(*row->claims), &ids))
-		return false;
-	row->claims = arena_calloc(arena, count, sizeof(*row->claims));
-	if (!row->claims)
-		return false;
-	memcpy(row->claims, ids.data, ids.size);
-	row->claim_count = count;
-	return true;
+	return wire_take_number(wire, CLAIMS_MAX, &count) && count &&
+	       wire_take_fixed(wire, count * CLAIM_BYTES, &row->claims);
 }
 
 enum err row_meta_decode(struct bytes bytes, struct arena *arena, struct row_meta *ret_row)
@@ -150,7 +137,7 @@ enum err row_meta_decode(struct bytes bytes, struct arena *arena, struct row_met
 	row.overlaid = flags.data[0] & FLAG_OVERLAID;
 	if ((flags.data[0] & FLAG_TOUCHES) && !take_touches(&wire, arena, &row))
 		return fault(ERR_DAMAGED, "cannot decode the touches of a row");
-	if ((flags.data[0] & FLAG_CLAIMS) && !take_claims(&wire, arena, &row))
+	if ((flags.data[0] & FLAG_CLAIMS) && !take_claims(&wire, &row))
 		return fault(ERR_DAMAGED, "cannot decode the claims of a row");
 	row.state = bytes_of(wire.at, wire_left(&wire));
 	*ret_row = row;
@@ -192,20 +179,6 @@ static uint64_t mix(uint64_t x)
 	x = (x ^ (x >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
 	x = (x ^ (x >> 27)) * UINT64_C(0x94d049bb133111eb);
 	return x ^ (x >> 31);
-}
-
-bool row_meta_has_claim(const struct row_meta *row, uint64_t id)
-{
-	for (size_t i = 0; i < row->claim_count; i++)
-		if (row->claims[i] == id)
-			return true;
-	return false;
-}
-
-void row_meta_claim(struct row_meta *row, uint64_t id)
-{
-	if (row->claim_count < CLAIMS_MAX && !row_meta_has_claim(row, id))
-		row->claims[row->claim_count++] = id;
 }
 
 uint64_t row_tag_next(uint64_t before, int64_t revision, struct bytes key, struct bytes value)

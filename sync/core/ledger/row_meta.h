@@ -6,9 +6,9 @@
  * The tag is a hash over all tags before and this row; two histories that gave out one revision
  * twice have different ones.  Touches are the dots that the row brought in, each once: those of a
  * local write are implied, its own; those of a merge are listed (encoding sorts them).  A wildcard
- * stands for dots that nobody can list: such a row is told to every peer.  Claims name vectors that
- * count for this key although the site's own has them not yet (claims.h).  A row without meta is a
- * write from before sync was on.
+ * stands for dots that nobody can list: such a row is told to every peer.  Claims come from old
+ * data, and a client's write keeps them (sync/core/engine/old_data/claims.h).  A row without meta
+ * is a write from before sync was on.
  *
  * A local write uses the list of touches for something else, which only a repair reads.  It shows
  * which lost writes must not return (shim/app/repair/write_evidence.h).  A deletion lists the
@@ -31,8 +31,7 @@ struct row_meta {
 	uint64_t tag;
 	struct dot *touches;
 	size_t touch_count;
-	uint64_t *claims;
-	size_t claim_count; /* at most CLAIMS_MAX */
+	struct bytes claims; /* their IDs */
 	struct bytes state;
 };
 
@@ -43,10 +42,6 @@ enum err row_meta_decode(struct bytes bytes, struct arena *arena, struct row_met
 /* Whether the meta has neither a state nor a claim.  For a deleted key, the site's vector then says
  * all that the row says, so the row is needed only as part of the log. */
 bool row_meta_is_spent(struct bytes bytes);
-
-bool row_meta_has_claim(const struct row_meta *row, uint64_t id);
-/* Adds a claim, unless the row has it or CLAIMS_MAX others; there is room for so many. */
-void row_meta_claim(struct row_meta *row, uint64_t id);
 
 uint64_t row_tag_next(uint64_t before, int64_t revision, struct bytes key, struct bytes value);
 

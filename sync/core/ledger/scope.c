@@ -9,7 +9,6 @@ struct space space_of(const struct ledger_config *config)
 
 	return (struct space){.keys = config->space,
 			      .records = config->records,
-			      .others = config->others,
 			      .inside = is_elsewhere ? SPACE_REGISTRY : bytes_of(NULL, 0)};
 }
 

@@ -86,7 +86,6 @@ static bool is_below(struct bytes prefix, struct bytes key)
 bool space_holds(const struct space *space, struct bytes key)
 {
 	return (!space->keys.size || is_below(space->keys, key)) &&
-	       (!space->others.size || !is_below(space->others, key)) &&
 	       (!space->inside.size ||
 		key.size - space->keys.size <= SPACE_NAME_BYTES - space->inside.size);
 }
@@ -94,8 +93,7 @@ bool space_holds(const struct space *space, struct bytes key)
 bool space_names(const struct space *space, struct bytes name)
 {
 	return (!space->inside.size ||
-		(is_below(space->inside, name) && name.size <= SPACE_NAME_BYTES)) &&
-	       (!space->others.size || !is_below(space->others, name));
+		(is_below(space->inside, name) && name.size <= SPACE_NAME_BYTES));
 }
 
 struct bytes space_inside(const struct space *space, struct bytes key,

@@ -296,7 +296,7 @@ static enum err write_meta(struct stamping *stamping, struct bytes *ret_meta)
 	    service_token_is_kept(stamper, &stamping->object) ||
 	    spec_base_is_changed(stamper, &spec_write))
 		return e;
-	meta = (struct row_meta){.claims = old.claims, .claim_count = old.claim_count};
+	meta = (struct row_meta){.claims = old.claims};
 	e = meta_write(&write, &stamping->policy.policy, old.state, &stamper->arena, &meta.state);
 	return e || !meta.state.size ? e : finish_row(stamping, &meta, ret_meta);
 }
@@ -309,7 +309,6 @@ static enum err encode_row(struct stamping *stamping, struct bytes *ret_meta)
 	struct row_meta meta = {
 		.overlaid = stamping->is_overlaid,
 		.claims = stamping->old_meta.claims,
-		.claim_count = stamping->old_meta.claim_count,
 	};
 	enum err e = meta_encode(&stamping->new, &shown, arena, &meta.state);
 

@@ -12,7 +12,7 @@
 #include "shim/base/slice.h"
 #include "sync/core/ledger/held_record.h"
 
-#define ROW_BYTES_MAX (PAGE_BYTES_MAX - MIB)	/* a page also has the key and claims */
+#define ROW_BYTES_MAX (PAGE_BYTES_MAX - MIB)	/* a page also has the key */
 #define STATE_WEIGHT_MAX (META_BYTES_MAX - MIB) /* a row's meta also has touches and claims */
 
 /* Held records store this prefix and are recognized by it, so it must never change. */

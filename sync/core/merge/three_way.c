@@ -81,7 +81,7 @@ static enum err build_states(struct three_way_state *merging)
 static enum err merge(struct three_way_state *merging, struct shown *ret_shown)
 {
 	const struct context contexts[SIDES] = {
-		[HERE] = {&merging->seen[HERE], NULL}, [THERE] = {&merging->seen[THERE], NULL}};
+		[HERE] = {&merging->seen[HERE]}, [THERE] = {&merging->seen[THERE]}};
 	const struct side here = {&merging->states[HERE], &contexts[HERE]};
 	const struct side there = {&merging->states[THERE], &contexts[THERE]};
 	struct visible visible = {0};

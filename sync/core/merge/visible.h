@@ -33,10 +33,7 @@
 /* What a policy finds in the state itself before it ranks anybody; the policy alone reads it. */
 struct facts {
 	struct site creator; /* of the birth that is shown */
-	bool has_home;
-	struct site home;
-	int owner; /* the policy's number for it */
-	struct site owner_site;
+	int owner;	     /* the policy's number for it */
 };
 
 struct policy {

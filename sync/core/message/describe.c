@@ -39,8 +39,8 @@ void describe_message(const struct message *message, size_t size, char text[DESC
 			 size);
 }
 
-void describe_row(const struct log_row *row, bool is_claimed, char text[DESCRIPTION_BYTES])
+void describe_row(const struct log_row *row, char text[DESCRIPTION_BYTES])
 {
-	snprintf(text, DESCRIPTION_BYTES, "%s%s%s", row->merged ? "merged" : "written",
-		 row->invisible ? ", not visible to clients" : "", is_claimed ? ", claimed" : "");
+	snprintf(text, DESCRIPTION_BYTES, "%s%s", row->merged ? "merged" : "written",
+		 row->invisible ? ", not visible to clients" : "");
 }

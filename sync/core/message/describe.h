@@ -14,6 +14,6 @@
 /* For example "changes (3, 5], group 0, 2 keys".  size: the encoded size of the message. */
 void describe_message(const struct message *message, size_t size, char text[DESCRIPTION_BYTES]);
 /* Describes how a row came into the log, for example "merged, not visible to clients". */
-void describe_row(const struct log_row *row, bool is_claimed, char text[DESCRIPTION_BYTES]);
+void describe_row(const struct log_row *row, char text[DESCRIPTION_BYTES]);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* entries.c - encodes and decodes entries.  An entry refers to an actor by its index in the
- * window's actors, and to a claim by its index in the message's claims. */
+ * window's actors. */
 #include "sync/core/message/table.h"
 
 #include <assert.h>
@@ -90,7 +90,7 @@ bool take_actors(struct coding *coding, uint32_t number, const struct runs *runs
 	return take_list(coding, number, &actors, runs->whole, coding);
 }
 
-/* --- touches and claims ----------------------------------------------------------------------- */
+/* --- touches ---------------------------------------------------------------------------------- */
 
 static bool use_budget(struct coding *coding, size_t count)
 {
@@ -133,27 +133,6 @@ static bool put_touches(struct coding *coding, uint32_t number, const void *from
 	return run_close(coding, buffer, start, fits);
 }
 
-static bool put_claims(struct coding *coding, uint32_t number, const void *from,
-		       struct buffer *buffer)
-{
-	const struct entry *entry = from;
-	bool fits = use_budget(coding, entry->claim_count);
-	size_t start;
-
-	if (!entry->claim_count)
-		return true;
-	if (!run_open(coding, number, buffer, &start))
-		return false;
-	for (size_t i = 0; fits && i < entry->claim_count; i++) {
-		size_t at = 0; /* a valid message contains the claim */
-
-		while (coding->claims[at].id != entry->claims[i])
-			at++;
-		fits = wire_put_number(buffer, at);
-	}
-	return run_close(coding, buffer, start, fits);
-}
-
 /* A varint ends with a byte below 0x80. */
 static size_t count_varints(struct bytes run)
 {
@@ -164,7 +143,7 @@ static size_t count_varints(struct bytes run)
 	return count;
 }
 
-/* Allocates `count` dots or claims, if the message's limit allows them. */
+/* Allocates `count` dots, if the message's limit allows them. */
 static bool make_room(struct coding *coding, size_t count, size_t size, void *ret_array)
 {
 	void *array;
@@ -173,8 +152,7 @@ static bool make_room(struct coding *coding, size_t count, size_t size, void *re
 		return coding_malformed(coding);
 	array = arena_calloc(coding->arena, count, size);
 	memcpy(ret_array, &array, sizeof(array));
-	return array ||
-	       coding_failed(coding, fault(ERR_NOMEM, "%zu dots or claims of a message", count));
+	return array || coding_failed(coding, fault(ERR_NOMEM, "%zu dots of a message", count));
 }
 
 static bool take_touch(struct coding *coding, struct wire *wire, int64_t *before,
@@ -210,28 +188,6 @@ static bool take_touches(struct coding *coding, uint32_t number, const struct ru
 	while (entry->touch_count < numbers / 2)
 		if (!take_touch(coding, &wire, &before, &entry->touches[entry->touch_count++]))
 			return false;
-	return !wire_left(&wire) || coding_malformed(coding);
-}
-
-static bool take_claims(struct coding *coding, uint32_t number, const struct runs *runs, void *into)
-{
-	struct entry *entry = into;
-	struct bytes run = runs->last[number];
-	size_t count = count_varints(run);
-	struct wire wire = wire_of(run);
-	uint64_t at;
-
-	if (!run.size)
-		return true;
-	if (!coding->claim_count)
-		return coding_malformed(coding);
-	if (!make_room(coding, count, sizeof(*entry->claims), &entry->claims))
-		return false;
-	while (entry->claim_count < count) {
-		if (!wire_take_number(&wire, coding->claim_count - 1, &at))
-			return coding_malformed(coding);
-		entry->claims[entry->claim_count++] = coding->claims[at].id;
-	}
 	return !wire_left(&wire) || coding_malformed(coding);
 }
 
@@ -292,7 +248,6 @@ static const struct message_field entry_parts[] = {
 	[7] = PART(REVISION, entry, revision),
 	[8] = PART(BOOL, entry, wildcard),
 	[9] = CUSTOM(0, touches),
-	[10] = CUSTOM(0, claims),
 	[11] = PART(BOOL, entry, is_private),
 	[12] = PART(BYTES, entry, unseen),
 	[13] = PART(BOOL, entry, is_deferred),

@@ -56,8 +56,6 @@ struct hello {
 	bool is_answer;
 	struct site *clouds; /* all hubs that the sender has heard of */
 	size_t cloud_count;
-	bool takes_health; /* may be sent MESSAGE_HEALTH, which older sites do not know */
-	bool tells_gated;  /* the same of MESSAGE_GATED */
 	/* Which box it is, of several with one certificate: this life of its process, and the last
 	 * one before it of which a hub has heard (sync/enrol/box.h).  0: not said. */
 	uint64_t run;
@@ -68,13 +66,10 @@ struct hello {
 	/* In an introduction: the hub's newest removals of sites, which a site keeps for the hub
 	 * and cannot read (sync/enrol/recovery.h). */
 	struct bytes revocations;
-	bool checks_receipts; /* Its hub need not do that for it (sync/fleet/held_check.h). */
-	bool takes_segments;
-	bool shares_held;     /* The sender supports held_report and held_decision. */
 	uint64_t held_digest; /* From a hub: the digest of the report that it has. */
-	bool supports_access; /* The sender understands MESSAGE_ACCESS. */
 	/* sync/core/engine/incarnation/proofs.h: the first revision of the sender that no peer has
-	 * acknowledged, or 0 without support; and in an answer, the proofs for the receiver. */
+	 * acknowledged, and in an answer, the proofs for the receiver.  Releases up to 0.5.0 send
+	 * 0. */
 	int64_t proofs_from;
 	struct bytes proofs;
 	bool has_local_rules; /* sync/core/engine/peer/site_rules.h */
@@ -84,6 +79,10 @@ struct hello {
 	struct bytes hub_addresses;
 	bool merges_nodes; /* This field and the next are described in peer/edit_merging.h. */
 	int64_t written_behind;
+	struct bytes release; /* KEDGE_VERSION; empty up to release 0.7.0 */
+	/* Sent but never read.  Without them, releases up to 0.7.0 turn these features off. */
+	bool takes_health, tells_gated, takes_segments;
+	bool checks_receipts, shares_held, supports_access;
 };
 
 #endif

@@ -115,36 +115,26 @@ static const struct message_field hello[] = {
 	[45] = PART(BYTES, hello, hub_addresses),
 	[46] = PART(BOOL, hello, merges_nodes),
 	[47] = PART(REVISION, hello, written_behind),
+	[48] = PART(BYTES, hello, release),
 };
 
 /* --- entries ---------------------------------------------------------------------------------- */
 
-static const struct message_field claim_parts[] = {
-	[1] = PART(FIXED64, claim, id),
-	[2] = CUSTOM(AT(claim, vector), vector),
-};
-static const struct message_field claim = TABLE(0, claim_parts);
+/* The entries refer to the actors, so they are decoded after those. */
+static const struct message_field window_entries =
+	LIST(window, entries, entry_count, MESSAGE_ENTRIES_MAX, entry_part);
 
-/* The entries of a window or page, which refer to claims by their index in its table. */
-#define ENTRIES_OF(holder)                                                                         \
-	static const struct message_field holder##_entries =                                       \
-		LIST(holder, entries, entry_count, MESSAGE_ENTRIES_MAX, entry_part);               \
-	static bool put_##holder##_entries(struct coding *coding, uint32_t number,                 \
-					   const void *from, struct buffer *buffer)                \
-	{                                                                                          \
-		coding->claims = ((const struct holder *)from)->claims;                            \
-		return put_list(coding, number, &holder##_entries, from, buffer);                  \
-	}                                                                                          \
-	static bool take_##holder##_entries(struct coding *coding, uint32_t number,                \
-					    const struct runs *runs, void *into)                   \
-	{                                                                                          \
-		coding->claims = ((struct holder *)into)->claims;                                  \
-		coding->claim_count = ((struct holder *)into)->claim_count;                        \
-		return take_list(coding, number, &holder##_entries, runs->whole, into);            \
-	}
+static bool put_window_entries(struct coding *coding, uint32_t number, const void *from,
+			       struct buffer *buffer)
+{
+	return put_list(coding, number, &window_entries, from, buffer);
+}
 
-ENTRIES_OF(window)
-ENTRIES_OF(session_page)
+static bool take_window_entries(struct coding *coding, uint32_t number, const struct runs *runs,
+				void *into)
+{
+	return take_list(coding, number, &window_entries, runs->whole, into);
+}
 
 static const struct message_field window[] = {
 	[1] = PART_TO(ENUM, window, group, GROUPS - 1),
@@ -157,7 +147,6 @@ static const struct message_field window[] = {
 	[10] = PART(REVISION, window, barrier),
 	[11] = CUSTOM(0, actors),
 	[12] = CUSTOM(0, window_entries),
-	[13] = LIST(window, claims, claim_count, CLAIMS_MAX, claim),
 	[14] = PART(U32, window, chain_incarnation),
 	[15] = PART(U32, window, stream),
 	[16] = PART(U32, window, number),
@@ -168,12 +157,7 @@ static const struct message_field window[] = {
 
 static const struct message_field session_page[] = {
 	[1] = PART(U64, session_page, session),
-	[2] = CUSTOM(0, session_page_entries),
-	[3] = LIST(session_page, claims, claim_count, CLAIMS_MAX, claim),
-	[4] = PART(BYTES, session_page, piece),
-	[5] = PART(U64, session_page, piece_from),
-	[6] = PART(U64, session_page, whole_bytes),
-	[7] = PART(FIXED64, session_page, whole_digest),
+	[2] = LIST(session_page, entries, entry_count, MESSAGE_ENTRIES_MAX, entry_part),
 };
 
 /* --- other messages --------------------------------------------------------------------------- */
@@ -226,7 +210,6 @@ static const struct message_field session_fetch[] = {
 	[1] = PART(U64, session_fetch, session),
 	[2] = LIST(session_fetch, keys, key_count, MESSAGE_KEYS_MAX, run),
 	[3] = PART(BOOL, session_fetch, takes_pieces),
-	[4] = PART(U64, session_fetch, from),
 	[5] = PART(BOOL, session_fetch, takes_private),
 	[6] = PART(BOOL, session_fetch, defers_large),
 	[7] = PART(BOOL, session_fetch, takes_mismatches),

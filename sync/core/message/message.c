@@ -12,12 +12,6 @@ void message_fini(struct message *message)
 		break;
 	case MESSAGE_WINDOW:
 		vector_fini(&message->as.window.delta);
-		for (size_t i = 0; i < message->as.window.claim_count; i++)
-			vector_fini(&message->as.window.claims[i].vector);
-		break;
-	case MESSAGE_SESSION_PAGE:
-		for (size_t i = 0; i < message->as.session_page.claim_count; i++)
-			vector_fini(&message->as.session_page.claims[i].vector);
 		break;
 	case MESSAGE_ACK:
 		vector_fini(&message->as.ack.delta);
@@ -29,6 +23,7 @@ void message_fini(struct message *message)
 	case MESSAGE_SESSION_OPEN:
 	case MESSAGE_SESSION_COMPARE:
 	case MESSAGE_SESSION_FETCH:
+	case MESSAGE_SESSION_PAGE:
 	case MESSAGE_SESSION_CLOSE:
 	case MESSAGE_SEGMENT:
 	case MESSAGE_SEGMENT_ACK:
@@ -41,14 +36,6 @@ void message_fini(struct message *message)
 	case MESSAGE_KINDS:
 		break;
 	}
-}
-
-const struct claim *claim_find(const struct claim *claims, size_t count, uint64_t id)
-{
-	for (size_t i = 0; i < count; i++)
-		if (claims[i].id == id)
-			return &claims[i];
-	return NULL;
 }
 
 const char *message_name(enum message_kind kind)
@@ -107,7 +94,7 @@ static bool entry_is_sound(const struct entry *entry)
 		return false;
 	if (entry->is_deferred && !entry->is_private)
 		return false;
-	if (entry->is_private && (entry->live || entry->meta.size || entry->claim_count))
+	if (entry->is_private && (entry->live || entry->meta.size))
 		return false;
 	for (size_t i = 0; i < entry->touch_count; i++)
 		if (entry->touches[i].revision < 1 || !is_revision(entry->touches[i].revision))
@@ -129,36 +116,18 @@ static bool hello_is_sound(const struct hello *hello)
 	return hello->namespaces.size <= COVER_BYTES_MAX;
 }
 
-/* Each once. */
-static bool claims_are_sound(const struct claim *claims, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		if (claim_find(claims, i, claims[i].id))
-			return false;
-	return true;
-}
-
-static bool claims_are_known(const struct claim *claims, size_t count, const struct entry *entry)
-{
-	for (size_t i = 0; i < entry->claim_count; i++)
-		if (!claim_find(claims, count, entry->claims[i]))
-			return false;
-	return true;
-}
-
 static bool window_is_sound(const struct window *window)
 {
 	int64_t low = window->from + 1;
 
 	if (!is_revision(window->from) || !is_revision(window->to) || window->from > window->to ||
-	    !is_revision(window->barrier) || !claims_are_sound(window->claims, window->claim_count))
+	    !is_revision(window->barrier))
 		return false;
 	for (size_t i = 0; i < window->entry_count; i++) {
 		const struct entry *entry = &window->entries[i];
 
-		if (!entry_is_sound(entry) || entry->is_private ||
-		    !claims_are_known(window->claims, window->claim_count, entry) ||
-		    entry->revision < low || entry->revision > window->to)
+		if (!entry_is_sound(entry) || entry->is_private || entry->revision < low ||
+		    entry->revision > window->to)
 			return false;
 		low = entry->revision;
 	}
@@ -171,26 +140,15 @@ static bool fetch_is_sound(const struct session_fetch *fetch)
 		if (!is_key(fetch->keys[i]) ||
 		    (i && bytes_compare(fetch->keys[i - 1], fetch->keys[i]) >= 0))
 			return false;
-	return !fetch->from ||
-	       (fetch->takes_pieces && fetch->key_count == 1 && fetch->from < PAGE_BYTES_MAX);
-}
-
-static bool piece_is_sound(const struct session_page *page)
-{
-	return page->whole_bytes <= PAGE_BYTES_MAX && page->piece_from < page->whole_bytes &&
-	       page->piece.size && page->piece.size <= page->whole_bytes - page->piece_from &&
-	       page->entry_count == 1;
+	return true;
 }
 
 static bool page_is_sound(const struct session_page *page)
 {
-	if (page->whole_bytes && !piece_is_sound(page))
-		return false;
 	for (size_t i = 0; i < page->entry_count; i++)
-		if (!entry_is_sound(&page->entries[i]) || page->entries[i].touch_count ||
-		    !claims_are_known(page->claims, page->claim_count, &page->entries[i]))
+		if (!entry_is_sound(&page->entries[i]) || page->entries[i].touch_count)
 			return false;
-	return claims_are_sound(page->claims, page->claim_count);
+	return true;
 }
 
 static bool are_digests(struct bytes list)

@@ -35,15 +35,6 @@ struct key_range { /* [key, end); an empty end: to the last key */
 	struct bytes end;
 };
 
-/* A vector that counts for some keys alone: what a comparison of states that has not ended took
- * over with them (docs/internals/sync-protocol.md). */
-struct claim {
-	uint64_t id; /* random, the same at every site */
-	struct vector vector;
-};
-
-const struct claim *claim_find(const struct claim *claims, size_t count, uint64_t id); /* or NULL */
-
 /* What one key is: the meta of its row beside its visible value (sync/core/merge/meta.h). */
 struct entry {
 	struct bytes key;
@@ -58,8 +49,6 @@ struct entry {
 	bool wildcard;
 	struct dot *touches;
 	size_t touch_count;
-	uint64_t *claims; /* by id, out of the message's table */
-	size_t claim_count;
 	int64_t revision; /* of the sender's newest transaction that touched it: those of one */
 	/* In pages: the sender says nothing about the key, for example because it does not
 	 * replicate it.  The asker keeps what it has, and the rest of the entry is empty. */
@@ -91,8 +80,6 @@ struct window {
 	bool overtakes;		    /* sync/core/engine/window/overtake.h */
 	struct entry *entries;
 	size_t entry_count;
-	struct claim *claims;
-	size_t claim_count;
 };
 
 struct ack {
@@ -144,11 +131,9 @@ struct session_fetch {
 	uint64_t session;
 	struct bytes *keys; /* ascending */
 	size_t key_count;
-	/* A page of one key that no message holds may come in pieces; older sites do not say so.
-	 * from: where the next piece begins, of the page of the one key that is asked for. */
+	/* Always set, because releases up to 0.7.0 answer differently without these two. */
 	bool takes_pieces;
-	uint64_t from;
-	bool takes_private; /* entries; older sites do not say so */
+	bool takes_private;
 	bool defers_large;
 	bool takes_mismatches;
 };
@@ -158,14 +143,6 @@ struct session_page {
 	/* All that were asked for; a key that is gone is not live, without meta. */
 	struct entry *entries;
 	size_t entry_count;
-	struct claim *claims;
-	size_t claim_count;
-	/* whole_bytes: instead of all that, a part of the message that says it; its one entry names
-	 * the key.  0: no piece.  Pieces of one whole have one digest (delta.h). */
-	struct bytes piece;
-	uint64_t piece_from;
-	uint64_t whole_bytes;
-	uint64_t whole_digest;
 };
 
 struct session_close {
@@ -236,8 +213,8 @@ struct message {
 	} as;
 };
 
-/* What a peer may rely on: revisions in range, entries with a key and in order, ranges not empty,
- * claims that are in the table. */
+/* What a peer may rely on: revisions in range, entries with a key and in order, ranges not
+ * empty. */
 bool message_is_sound(const struct message *message);
 
 /* Appends to the buffer. */

@@ -24,24 +24,3 @@ uint32_t protocols_common(struct protocols ours, struct protocols theirs, char *
 					    : "peer of the server that runs kedge " KEDGE_VERSION);
 	return 0;
 }
-
-struct protocols protocols_said(bool is_part)
-{
-	return is_part ? (struct protocols){SYNC_PROTOCOL_PART, SYNC_PROTOCOL_PART}
-		       : (struct protocols){SYNC_PROTOCOL, SYNC_PROTOCOL_OLDEST};
-}
-
-/* Whoever says an oldest version knows parts: 0.1.0 does neither. */
-bool protocols_meet(bool is_part, struct protocols theirs, char *why, size_t why_bytes)
-{
-	const struct protocols ours = {SYNC_PROTOCOL_PART, SYNC_PROTOCOL_OLDEST};
-
-	if (!is_part || theirs.oldest)
-		return protocols_common(ours, theirs, why, why_bytes) != 0;
-	snprintf(why, why_bytes,
-		 "the hub replicates only some namespaces of the site, but the site's kedge is too "
-		 "old for that. Upgrade kedge at the site, or replicate all namespaces until then "
-		 "with `kedge site set NAME --namespaces '*'`. Both keep serving their clients, "
-		 "and no data is lost");
-	return false;
-}

@@ -18,16 +18,14 @@ struct coding {		     /* the state of encoding or decoding one message */
 	/* The distinct actors of a window's touches; the encoder sorts them. */
 	struct actor *actors;
 	size_t actor_count;
-	const struct claim *claims; /* the message's claims, to which its entries refer */
-	size_t claim_count;
-	size_t touches_left; /* how many more touches and claims the message may have */
+	size_t touches_left; /* how many more touches the message may have */
 	enum err err;	     /* the first error */
 };
 
 bool coding_failed(struct coding *coding, enum err e); /* always returns false */
 bool coding_malformed(struct coding *coding);
 
-#define NUMBERS_MAX 48 /* the limit for field numbers in a table */
+#define NUMBERS_MAX 52 /* the limit for field numbers in a table */
 
 struct runs { /* the length-delimited fields of a message that is being decoded */
 	struct bytes whole;

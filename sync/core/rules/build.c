@@ -208,26 +208,22 @@ static bool add_built_in(struct rules *rules, const struct built_in_row *row)
 	       draft_finish(&draft, rules, &problem);
 }
 
-enum err rules_new(enum rules_profile profile, struct rules **ret_rules)
+enum err rules_new(struct rules **ret_rules)
 {
-	bool shared = profile == PROFILE_SHARED;
-	const struct built_in_row *rows = shared ? rules_shared_rows : rules_twin_rows;
-	size_t count = shared ? rules_shared_count : rules_twin_count;
 	struct rules *rules = calloc(1, sizeof(*rules));
 	bool ok = rules;
 
 	if (ok) {
 		arena_init(&rules->arena, RULES_ARENA_BYTES);
-		rules->profile = profile;
 		rules->registry = BYTES_LITERAL("/registry/");
 		rules->rows = arena_calloc(&rules->arena, RULES_ROWS_MAX, sizeof(*rules->rows));
 		ok = rules->rows;
 	}
-	for (size_t i = 0; ok && i < count; i++)
-		ok = add_built_in(rules, &rows[i]);
+	for (size_t i = 0; ok && i < rules_twin_count; i++)
+		ok = add_built_in(rules, &rules_twin_rows[i]);
 	if (!ok) {
 		rules_free(rules);
-		return fault(ERR_NOMEM, "a table of %zu rules", count);
+		return fault(ERR_NOMEM, "a table of %zu rules", rules_twin_count);
 	}
 	*ret_rules = rules;
 	return ERR_OK;
@@ -255,9 +251,9 @@ void rules_sort(struct rules *rules)
 		rules->namespace_plain += glob_is_plain(rules->namespaces[i].pattern);
 }
 
-enum err rules_builtin(enum rules_profile profile, struct rules **ret_rules)
+enum err rules_builtin(struct rules **ret_rules)
 {
-	enum err e = rules_new(profile, ret_rules);
+	enum err e = rules_new(ret_rules);
 
 	if (!e)
 		rules_sort(*ret_rules);

@@ -79,12 +79,3 @@ void file_doubt_version(struct reader *reader, const yaml_node_t *node, struct b
 			   "apiVersion, for example resource.k8s.io/v1",
 			   TEXT_OF(version));
 }
-
-void file_doubt_site(struct reader *reader, const yaml_node_t *node, struct bytes name)
-{
-	if (reader->rules->profile == PROFILE_SHARED) /* a twin has one */
-		file_doubt(reader, node,
-			   "%.*s has no effect: sites with profile shared do not know each other's "
-			   "names; use owner: site or owner: cloud",
-			   TEXT_OF(name));
-}

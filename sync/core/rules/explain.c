@@ -15,18 +15,9 @@ static const char *const existence_texts[] = {
 	"delete-wins: a deletion wins over a concurrent update",
 	"update-wins: an update wins over a concurrent deletion",
 };
-static const char *const home_texts[] = {
-	"the home site of the object's namespace",
-	"the home site of the Node with this name",
-	"the home site of the Pod's Node, or else of its namespace",
-};
 const char *const rules_winner_texts[] = {
-	"the last write",
-	"the cloud, then the home site",
-	"the home site; if that is unknown, any site wins over the cloud",
-	"the namespace's home site if one is set, otherwise the cloud",
-	"the namespace's home site if one is set, otherwise the object's creator",
-	"a site wins over the cloud",
+	"the last write", "the cloud", "the site", "the cloud", "the side that created the object",
+	"the site",
 };
 
 static bool put_line(struct buffer *buffer, const char *name, struct bytes text)
@@ -43,7 +34,7 @@ static bool put_column(struct buffer *buffer, const struct rule_column *column)
 				    rules_winner_texts[column->winner]);
 }
 
-static bool put_source(struct buffer *buffer, const struct rules *rules, const struct rule *rule)
+static bool put_source(struct buffer *buffer, const struct rule *rule)
 {
 	if (!rule->pattern.size)
 		return put_line(buffer, "rule", BYTES_LITERAL("none"));
@@ -52,8 +43,7 @@ static bool put_source(struct buffer *buffer, const struct rules *rules, const s
 		return false;
 	if (rule->line)
 		return buffer_append_format(buffer, " (line %u of the rule file)\n", rule->line);
-	return buffer_append_format(buffer, " (built in, profile %s)\n",
-				    rules_profile_words[rules->profile]);
+	return buffer_append(buffer, BYTES_LITERAL(" (built in, profile twin)\n"));
 }
 
 static bool put_said(struct buffer *buffer, const struct rules_namespace *said)
@@ -85,7 +75,6 @@ static bool put_merging(struct buffer *buffer, const struct rule *rule)
 				     : "fields of concurrent writes are never merged";
 	bool ok = put_line(buffer, "existence", bytes_of_string(existence)) &&
 		  put_line(buffer, "group", bytes_of_string(rules_group_words[rule->group])) &&
-		  put_line(buffer, "home", bytes_of_string(home_texts[rule->home])) &&
 		  put_line(buffer, "identity", bytes_of_string(rules_winner_texts[rule->identity]));
 
 	for (size_t i = 0; ok && i < rule->column_count; i++)
@@ -110,7 +99,7 @@ bool rules_explain(const struct rules *rules, struct bytes key, struct buffer *b
 	struct rules_key parts = rules_key_of(rules, key);
 	const struct rules_namespace *said = rules_namespace_of(rules, parts.namespace);
 	struct rules_subject subject = {.rule = rule, .said = said};
-	bool ok = put_line(buffer, "key", key) && put_source(buffer, rules, rule);
+	bool ok = put_line(buffer, "key", key) && put_source(buffer, rule);
 
 	if (said)
 		ok = ok && put_said(buffer, said);

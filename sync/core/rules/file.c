@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* file.c - a rule file: a profile to start from, rows that change or add to it, what is said of
+/* file.c - a rule file: rows that change or add to the built-in ones, what is said of
  * namespaces, and this side's gates.  Every name that is not known is refused. */
 #include "sync/core/rules/file.h"
 
@@ -31,26 +31,33 @@ static const struct setting root_list[] = {
 	{"rules", file_rows, 0, NULL, 0},
 };
 
-/* The rows to start from. */
-static bool begin(struct reader *reader, yaml_node_t *root)
+/* Such a file has never applied to twins, and one left at a hub must not stop their sync.  A limit
+ * for the hub must not be dropped, however. */
+static bool ignore_shared_file(struct reader *reader, yaml_node_t *root, yaml_node_t *profile)
 {
-	struct words words = {"profile", rules_profile_words, RULES_PROFILES};
-	yaml_node_t *node = file_value(reader, root, "profile");
-	int profile = PROFILE_TWIN;
-
-	if (node && !file_word(reader, node, &words, &profile))
-		return false;
-	return !rules_new((enum rules_profile)profile, &reader->rules) ||
-	       file_fail_build(reader, node, NULL);
+	if (file_value(reader, file_value(reader, root, "gates"), "hub-manages"))
+		return file_fail(reader, profile, "hub-manages needs `profile: twin`");
+	file_doubt(reader, profile,
+		   "the rule file has no effect, because the profile shared was removed; review "
+		   "its rules, and write `profile: twin`");
+	rules_sort(reader->rules);
+	return file_review(reader, NULL) || file_fail_build(reader, root, NULL);
 }
 
 static bool read_document(struct reader *reader)
 {
+	static const char *const profiles[] = {"twin", "shared"};
+	const struct words words = {"profile", profiles, 2};
 	yaml_node_t *root = yaml_document_get_root_node(&reader->document);
+	yaml_node_t *profile = file_value(reader, root, "profile");
+	int is_shared = 0;
 
-	if (!begin(reader, root))
+	if (profile && !file_word(reader, profile, &words, &is_shared))
 		return false;
-	/* An empty file is the profile twin. */
+	if (rules_new(&reader->rules))
+		return file_fail_build(reader, profile, NULL);
+	if (is_shared)
+		return ignore_shared_file(reader, root, profile);
 	if (root && !(file_settings(reader, root, SETTINGS("a rule file", root_list), reader) &&
 		      file_gates_close(reader, root)))
 		return false;

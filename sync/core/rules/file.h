@@ -88,8 +88,6 @@ void file_doubt(struct reader *reader, const yaml_node_t *node, const char *form
 void file_doubt_namespace(struct reader *reader, const yaml_node_t *node, struct bytes name);
 void file_doubt_kind(struct reader *reader, const yaml_node_t *node, struct bytes name);
 void file_doubt_version(struct reader *reader, const yaml_node_t *node, struct bytes version);
-/* A site that is named as a home or an owner. */
-void file_doubt_site(struct reader *reader, const yaml_node_t *node, struct bytes name);
 void file_doubt_scope(struct reader *reader, const yaml_node_t *node,
 		      const struct gates_keys *keys);
 

@@ -6,14 +6,14 @@
 
 /* "services" begins the keys of Services and of Endpoints.  It has always meant both; but where
  * each has a row of its own, the wider one would hold for none. */
-static bool is_as_stored(const struct reader *reader, struct bytes first, struct bytes rest)
+static bool is_as_stored(struct bytes first, struct bytes rest)
 {
 	struct bytes second;
 
 	if (!bytes_equal(first, BYTES_LITERAL("services")))
 		return false;
 	if (rest.size < 2)
-		return reader->rules->profile == PROFILE_TWIN;
+		return true;
 	second = slice_until(bytes_of(rest.data + 1, rest.size - 1), '/');
 	return bytes_equal(second, BYTES_LITERAL("specs")) ||
 	       bytes_equal(second, BYTES_LITERAL("endpoints")) || !glob_is_plain(second);
@@ -39,7 +39,7 @@ bool file_key(struct reader *reader, struct bytes text, struct bytes *ret_key,
 
 	*ret_key = text;
 	*ret_other = bytes_of(NULL, 0);
-	if (kind && !is_as_stored(reader, first, rest))
+	if (kind && !is_as_stored(first, rest))
 		return slice_join(&reader->rules->arena,
 				  (struct bytes[]){bytes_of_string(kind->stored), rest}, 2,
 				  ret_key);

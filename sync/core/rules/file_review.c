@@ -48,8 +48,7 @@ static bool warn_spelling(const struct rule_review *review)
 	if (!spelling.is_guess && sets_never(review) &&
 	    keep_local(review->reader, &spelling, review->rule.line))
 		file_doubt(review->reader, review->node,
-			   "`flow: never` applies to %.*s, but releases up to 0.4.0 ignore this "
-			   "rule and replicate the objects: %s",
+			   "`flow: never` applies to %.*s, although the key is misspelled: %s",
 			   TEXT_OF(review->written), advice);
 	else
 		file_doubt(review->reader, review->node, "the key %.*s %s nothing: %s",
@@ -262,7 +261,7 @@ bool file_review(struct reader *reader, const yaml_node_t *root)
 			return false;
 	if (rules->backs_up_bootstrap == SITE_SETTING_ON && !rules_replicate_bootstrap(rules))
 		file_doubt(reader, bootstrap,
-			   "`k3s-bootstrap: backup` has no effect unless the profile is twin and "
+			   "`k3s-bootstrap: backup` has no effect unless "
 			   "Secrets replicate");
 	return true;
 }

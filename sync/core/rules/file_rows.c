@@ -260,7 +260,6 @@ static bool said_home(struct reader *reader, yaml_node_t *node, void *target)
 		return false;
 	if (rules_owner_of(said->home_name, &name) != OWNER_NAMED)
 		return file_fail(reader, node, "home must be the name of one site");
-	file_doubt_site(reader, node, name);
 	return true;
 }
 
@@ -272,8 +271,6 @@ static bool said_owner(struct reader *reader, yaml_node_t *node, void *target)
 	if (!file_keep_name(reader, node, "owner", &text))
 		return false;
 	said->owner = rules_owner_of(text, &said->owner_name);
-	if (said->owner == OWNER_NAMED)
-		file_doubt_site(reader, node, text);
 	return true;
 }
 

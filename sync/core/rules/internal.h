@@ -33,7 +33,6 @@ enum site_setting { SITE_SETTING_DEFAULT, SITE_SETTING_OFF, SITE_SETTING_ON };
 
 struct rules {
 	struct arena arena;
-	enum rules_profile profile;
 	bool is_from_file;
 	struct bytes registry;
 	struct rule *rows; /* in the order in which they are looked at */
@@ -43,7 +42,7 @@ struct rules {
 	size_t namespace_plain;
 	const char *doubts[RULES_DOUBTS_MAX];
 	size_t doubt_count;
-	/* The hash from before keep_local.c changed the table, as in release 0.4.0. */
+	/* The hash from before keep_local.c changed the table. */
 	bool has_written_hash;
 	uint8_t written_hash[RULES_HASH_BYTES];
 	struct gates *gates; /* for all, then for single sites; none: gates_default */
@@ -81,13 +80,11 @@ struct built_in_row {
 
 extern const struct built_in_row rules_twin_rows[];
 extern const size_t rules_twin_count;
-extern const struct built_in_row rules_shared_rows[];
-extern const size_t rules_shared_count;
 
 /* --- build.c: problems are words, NULL when memory is out ------------------------------------- */
 
-/* The rows of a profile, with room for RULES_ROWS_MAX, unsorted. */
-enum err rules_new(enum rules_profile profile, struct rules **ret_rules);
+/* The built-in rows, with room for RULES_ROWS_MAX, unsorted. */
+enum err rules_new(struct rules **ret_rules);
 void rules_sort(struct rules *rules);
 /* Like rules_hash(), but always of the table that is in effect.  In hash.c. */
 enum err rules_table_hash(const struct rules *rules, uint8_t ret_hash[RULES_HASH_BYTES]);
@@ -131,7 +128,6 @@ const struct rule *site_secrets_find_bootstrap(const struct rules *rules, struct
 
 /* --- words.c: the words of a file and of an explanation --------------------------------------- */
 
-#define RULES_PROFILES 2
 #define RULES_FLOWS 4
 #define RULES_EXISTENCES 2
 #define RULES_HOMES 3

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* keep_local.h - applies `flow: never` of a misspelled rule to the objects that its author meant.
  *
- * Release 0.4.0 ignores such a rule.  To stay compatible with a peer that has the same file, only
- * flows change, and rules_hash() keeps its value.  Internal to sync/core/rules. */
+ * Only flows change.  rules_hash() keeps its value, because every release has stored that hash for
+ * the same file, and peers compare it.  Internal to sync/core/rules. */
 #ifndef SYNC_CORE_RULES_KEEP_LOCAL_H
 #define SYNC_CORE_RULES_KEEP_LOCAL_H
 

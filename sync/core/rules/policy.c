@@ -4,8 +4,6 @@
 
 #include <stdlib.h>
 
-#define POD_NODE_NAME 10 /* nodeName's field number in a pod's spec */
-
 /* --- the view --------------------------------------------------------------------------------- */
 
 static int by_site(const void *site, const void *known)
@@ -22,34 +20,6 @@ bool view_is_cloud(const struct rules_view *view, const struct site *site)
 	return known && known->cloud;
 }
 
-static bool site_of_name(const struct rules_view *view, struct bytes name, struct site *ret_site)
-{
-	for (size_t i = 0; name.size && i < view->site_count; i++)
-		if (bytes_equal(view->sites[i].name, name)) {
-			*ret_site = view->sites[i].site;
-			return true;
-		}
-	return false;
-}
-
-static int by_name(const void *name, const void *place)
-{
-	return bytes_compare(*(const struct bytes *)name,
-			     ((const struct rules_place *)place)->name);
-}
-
-static bool find_place(const struct rules_place *places, size_t count, struct bytes name,
-		       struct site *ret_site)
-{
-	const struct rules_place *place = NULL;
-
-	if (count && name.size)
-		place = bsearch(&name, places, count, sizeof(*places), by_name);
-	if (place)
-		*ret_site = place->site;
-	return place;
-}
-
 /* --- the key ---------------------------------------------------------------------------------- */
 
 void rules_subject_by(const struct rules_view *view, struct bytes key, const struct rule *rule,
@@ -59,11 +29,6 @@ void rules_subject_by(const struct rules_view *view, struct bytes key, const str
 		.view = view, .rule = rule, .key = rules_key_of(view->rules, key)};
 
 	subject.said = rules_namespace_of(view->rules, subject.key.namespace);
-	if (subject.said && site_of_name(view, subject.said->home_name, &subject.home))
-		subject.has_home = true;
-	else
-		subject.has_home = find_place(view->namespaces, view->namespace_count,
-					      subject.key.namespace, &subject.home);
 	*ret_subject = subject;
 }
 
@@ -133,116 +98,6 @@ bool rules_keeps(const struct rules *rules, struct bytes key, const struct rule 
 
 /* --- facts ------------------------------------------------------------------------------------ */
 
-static enum object_format format_of_cell(const struct birth *birth, const struct cell *cell)
-{
-	struct object_type type;
-
-	for (size_t i = 0; i < birth->count; i++)
-		for (size_t j = 0;
-		     birth->cells[i].id.part == PART_TYPE && j < birth->cells[i].count; j++)
-			if (object_type_read(birth->cells[i].siblings[j].value, &type) &&
-			    type.field_layout == cell->id.layout)
-				return type.format;
-	return OBJECT_OPAQUE;
-}
-
-/* A binding that its home made goes before one that another site made, an older one before a
- * younger one. */
-struct binding {
-	bool found;
-	bool by_home;
-	const struct sibling *sibling;
-	struct site site;
-};
-
-static bool binding_is_better(const struct binding *a, const struct binding *b)
-{
-	if (!b->found || a->by_home != b->by_home)
-		return !b->found || a->by_home;
-	if (a->sibling->stamp != b->sibling->stamp)
-		return a->sibling->stamp < b->sibling->stamp;
-	return dot_compare(&a->sibling->dot, &b->sibling->dot) < 0;
-}
-
-static enum err look_at_bindings(const struct rules_view *view, const struct birth *birth,
-				 const struct cell *cell, struct arena *arena,
-				 struct binding *binding)
-{
-	struct peek peek = {format_of_cell(birth, cell), "nodeName", POD_NODE_NAME};
-	enum err e = ERR_OK;
-
-	for (size_t i = 0; !e && i < cell->count; i++) {
-		struct column column = {cell->id, cell->siblings[i].value};
-		struct binding one = {.found = true, .sibling = &cell->siblings[i]};
-		struct peek_value node;
-
-		e = peek_column(&peek, &column, arena, &node);
-		if (e || !find_place(view->nodes, view->node_count, node.text, &one.site))
-			continue;
-		one.by_home = is_same_site(&one.site, &one.sibling->dot.actor.site);
-		if (binding_is_better(&one, binding))
-			*binding = one;
-	}
-	return e;
-}
-
-/* Where the node is to which the pod is bound. */
-static enum err find_binding(const struct rules_view *view, const struct state *state,
-			     struct bytes uid, struct arena *arena, struct binding *ret_binding)
-{
-	enum err e = ERR_OK;
-
-	*ret_binding = (struct binding){0};
-	for (size_t i = 0; view->node_count && i < state->count; i++) {
-		const struct birth *birth = &state->births[i];
-
-		for (size_t j = 0; !e && bytes_equal(birth->uid, uid) && j < birth->count; j++)
-			if (bytes_equal(birth->cells[j].id.field, BYTES_LITERAL("spec")) &&
-			    birth->cells[j].id.part == PART_WHOLE)
-				e = look_at_bindings(view, birth, &birth->cells[j], arena,
-						     ret_binding);
-	}
-	return e;
-}
-
-static enum err find_home(const struct rules_subject *subject, const struct state *state,
-			  struct bytes uid, struct arena *arena, struct facts *facts)
-{
-	const struct rules_view *view = subject->view;
-	struct binding binding = {0};
-	enum err e = ERR_OK;
-
-	facts->home = subject->home;
-	facts->has_home = subject->has_home;
-	if (subject->rule->home == HOME_NODE &&
-	    find_place(view->nodes, view->node_count, subject->key.name, &facts->home))
-		facts->has_home = true;
-	if (subject->rule->home == HOME_POD)
-		e = find_binding(view, state, uid, arena, &binding);
-	if (binding.found) {
-		facts->home = binding.site;
-		facts->has_home = true;
-	}
-	return e;
-}
-
-enum err rules_home(const struct rules_subject *subject, const struct state *state,
-		    struct arena *arena, bool *ret_known, struct site *ret_site)
-{
-	struct facts facts = {0};
-	struct policy policy;
-	struct bytes uid = {0};
-	enum err e;
-
-	rules_policy(subject, &policy);
-	if (state->count)
-		uid = state_shown_birth(state, &policy)->uid;
-	e = find_home(subject, state, uid, arena, &facts);
-	*ret_known = !e && facts.has_home;
-	*ret_site = facts.home;
-	return e;
-}
-
 static void set_owner(const struct rules_view *view, struct bytes text, struct facts *facts)
 {
 	struct bytes name;
@@ -250,8 +105,7 @@ static void set_owner(const struct rules_view *view, struct bytes text, struct f
 
 	if (owner == OWNER_NAMED && bytes_equal(name, view->twin))
 		owner = OWNER_SITE;
-	if (owner == OWNER_NONE ||
-	    (owner == OWNER_NAMED && !site_of_name(view, name, &facts->owner_site)))
+	if (owner == OWNER_NONE || owner == OWNER_NAMED)
 		return;
 	facts->owner = (int)owner;
 }
@@ -267,7 +121,7 @@ void subject_set_owner(const struct rules_subject *subject, struct facts *facts)
 	else if (said->owner != OWNER_NONE)
 		facts->owner = (int)said->owner;
 	else if (said->home_name.size && bytes_equal(said->home_name, subject->view->twin))
-		facts->owner = OWNER_SITE; /* where it is at home, it is written */
+		facts->owner = OWNER_SITE; /* `home: NAME` is a synonym of `owner: NAME`. */
 }
 
 /* --- ranks ------------------------------------------------------------------------------------ */
@@ -276,25 +130,18 @@ static int rank_winner(const struct rules_subject *subject, const struct facts *
 		       enum rules_winner winner, const struct site *site)
 {
 	bool cloud = view_is_cloud(subject->view, site);
-	bool at_home = facts->has_home && is_same_site(&facts->home, site);
 
-	if (winner == WINNER_CREATOR && !subject->has_home) {
-		bool by_cloud = view_is_cloud(subject->view, &facts->creator);
-
-		return is_same_site(&facts->creator, site) ? 2 : by_cloud == cloud;
-	}
 	switch (winner) {
-	case WINNER_SITE:
-		return !cloud;
 	case WINNER_CREATOR:
+		if (is_same_site(&facts->creator, site))
+			return 2;
+		return view_is_cloud(subject->view, &facts->creator) == cloud;
+	case WINNER_SITE:
 	case WINNER_HOME:
-		return at_home ? 2 : facts->has_home ? cloud : !cloud;
+		return !cloud;
 	case WINNER_OWNER:
-		if (subject->has_home)
-			return at_home ? 2 : cloud;
-		return cloud ? 2 : at_home;
 	case WINNER_CLOUD:
-		return cloud ? 2 : at_home;
+		return cloud ? 2 : 0;
 	case WINNER_LWW:
 		break;
 	}
@@ -309,12 +156,9 @@ static int rank_owned(const struct rules_subject *subject, const struct facts *f
 		return rank_winner(subject, facts, WINNER_CLOUD, site);
 	case OWNER_SITE:
 		return rank_winner(subject, facts, WINNER_SITE, site);
-	case OWNER_NAMED:
-		if (is_same_site(&facts->owner_site, site))
-			return 3;
-		break;
 	case OWNER_LWW:
 		return 0;
+	case OWNER_NAMED:
 	case OWNER_NONE:
 		break;
 	}
@@ -327,7 +171,7 @@ static int rank_column(const struct policy *policy, const struct facts *facts,
 	const struct rules_subject *subject = policy->context;
 	enum rules_winner winner = rule_column(subject->rule, id)->winner;
 
-	/* What a home or a site observes is nobody else's to own. */
+	/* No owner overrides what the site observes. */
 	if (winner == WINNER_HOME || winner == WINNER_SITE)
 		return rank_winner(subject, facts, winner, &actor->site);
 	return rank_owned(subject, facts, winner, &actor->site);
@@ -337,12 +181,8 @@ static int rank_column(const struct policy *policy, const struct facts *facts,
 static int rank_birth(const struct policy *policy, const struct birth *birth)
 {
 	const struct rules_subject *subject = policy->context;
-	struct facts facts = {.has_home = subject->has_home, .home = subject->home};
+	struct facts facts = {0};
 
-	if (subject->rule->home == HOME_NODE &&
-	    find_place(subject->view->nodes, subject->view->node_count, subject->key.name,
-		       &facts.home))
-		facts.has_home = true;
 	subject_set_owner(subject, &facts);
 	return rank_owned(subject, &facts, subject->rule->identity, &birth->dot.actor.site);
 }
@@ -391,12 +231,10 @@ static enum err look(const struct policy *policy, const struct state *state,
 		     const struct birth *best, struct arena *arena, struct facts *ret_facts)
 {
 	const struct rules_subject *subject = policy->context;
-	enum err e;
 
 	ret_facts->creator = best->dot.actor.site;
-	e = find_home(subject, state, best->uid, arena, ret_facts);
 	subject_set_owner(subject, ret_facts);
-	return e ? e : look_at_annotation(policy, state, best->uid, arena, ret_facts);
+	return look_at_annotation(policy, state, best->uid, arena, ret_facts);
 }
 
 void rules_policy(const struct rules_subject *subject, struct policy *ret_policy)

@@ -152,11 +152,6 @@ const struct rule *rules_row(const struct rules *rules, size_t number)
 	return number < rules->row_count ? &rules->rows[number] : NULL;
 }
 
-enum rules_profile rules_profile_of(const struct rules *rules)
-{
-	return rules->profile;
-}
-
 struct bytes rules_registry(const struct rules *rules)
 {
 	return rules->registry;

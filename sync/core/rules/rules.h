@@ -27,17 +27,15 @@
 #include "sync/core/group.h"
 #include "sync/core/merge/visible.h"
 
-enum rules_profile { PROFILE_TWIN, PROFILE_SHARED };
-
 enum rules_flow { FLOW_NEVER, FLOW_UP, FLOW_DOWN, FLOW_BOTH }; /* up: from a site to the cloud */
 
 enum rules_existence { EXISTENCE_DELETE_WINS, EXISTENCE_UPDATE_WINS };
 
-/* Where an object is at home, when no namespace says so. */
+/* The setting `home`.  HOME_NODE with FLOW_UP marks a heartbeat; nothing else has an effect. */
 enum rules_home {
-	HOME_NAMESPACE, /* where its namespace is */
-	HOME_NODE,	/* where the node of this name is */
-	HOME_POD,	/* where the node is to which it is bound */
+	HOME_NAMESPACE,
+	HOME_NODE,
+	HOME_POD,
 };
 
 /* Who wins a column.  What a winner leaves equal, the stamp decides. */
@@ -89,7 +87,7 @@ struct rules;
 
 #define RULES_PROBLEM_BYTES PROBLEM_BYTES
 
-enum err rules_builtin(enum rules_profile profile, struct rules **ret_rules);
+enum err rules_builtin(struct rules **ret_rules);
 /* A file's contents. */
 enum err rules_parse(struct bytes yaml, struct rules **ret_rules,
 		     char problem[RULES_PROBLEM_BYTES]);
@@ -111,7 +109,6 @@ bool rules_explain(const struct rules *rules, struct bytes key, struct buffer *b
 
 /* Rows in the order in which they are looked at, NULL at the end. */
 const struct rule *rules_row(const struct rules *rules, size_t number);
-enum rules_profile rules_profile_of(const struct rules *rules);
 /* "/registry/" */
 struct bytes rules_registry(const struct rules *rules);
 
@@ -120,7 +117,6 @@ struct bytes rules_registry(const struct rules *rules);
 size_t rules_find_registry(struct bytes key);
 
 /* The words of a file, by number. */
-extern const char *const rules_profile_words[];
 extern const char *const rules_flow_words[];
 extern const char *const rules_existence_words[];
 extern const char *const rules_group_words[];
@@ -134,23 +130,13 @@ bool rules_put_column(const struct rule_column *column, struct buffer *buffer);
 
 struct rules_site {
 	struct site site;
-	struct bytes name;
 	bool cloud;
-};
-
-struct rules_place { /* a namespace or a node, and where it is at home */
-	struct bytes name;
-	struct site site;
 };
 
 struct rules_view {
 	const struct rules *rules;
 	const struct rules_site *sites; /* ascending by site; one that is not there is no cloud */
 	size_t site_count;
-	const struct rules_place *namespaces; /* ascending by name; a file's say goes before it */
-	size_t namespace_count;
-	const struct rules_place *nodes; /* ascending by name */
-	size_t node_count;
 	struct bytes twin; /* its one site's name, where this is one: all that is no cloud is it */
 };
 
@@ -179,8 +165,6 @@ struct rules_subject {
 	const struct rule *rule;
 	const struct rules_namespace *said; /* NULL: nothing */
 	struct rules_key key;
-	bool has_home; /* of the namespace */
-	struct site home;
 };
 
 /* by: the rule that rules_find() gave. */
@@ -191,10 +175,6 @@ void rules_subject_of(const struct rules_view *view, struct bytes key,
 
 /* Of a state that is not known (NULL), what the row and the namespace say. */
 enum rules_flow rules_flow(const struct rules_subject *subject, const struct state *state);
-
-/* The site that completes deletions and writes what only one may write.  false: not known. */
-enum err rules_home(const struct rules_subject *subject, const struct state *state,
-		    struct arena *arena, bool *ret_known, struct site *ret_site);
 
 /* Who wins, for sync/core/merge.  The policy points to the subject. */
 void rules_policy(const struct rules_subject *subject, struct policy *ret_policy);

@@ -12,7 +12,6 @@ bool rules_may_own(const struct rules_subject *subject, const struct column_id *
 static bool put_row(const struct rules_subject *subject, const struct rule_column *column,
 		    struct buffer *buffer)
 {
-	const struct rules *rules = subject->view->rules;
 	enum rules_winner winner = column->winner;
 	bool ok = buffer_append(buffer, BYTES_LITERAL("rule `")) &&
 		  plain_append(buffer, PLAIN_TEXT,
@@ -23,8 +22,7 @@ static bool put_row(const struct rules_subject *subject, const struct rule_colum
 		ok = ok && buffer_append_format(buffer, "` (line %u of the rule file), ",
 						subject->rule->line);
 	else
-		ok = ok && buffer_append_format(buffer, "` (built in, profile %s), ",
-						rules_profile_words[rules->profile]);
+		ok = ok && buffer_append(buffer, BYTES_LITERAL("` (built in, profile twin), "));
 	return ok && rules_put_column(column, buffer) &&
 	       buffer_append_format(buffer, " = %s: %s", rules_winner_words[winner],
 				    rules_winner_texts[winner]);
@@ -43,7 +41,7 @@ static bool put_owner(const struct rules_subject *subject, const struct facts *f
 	bool is_said;
 
 	subject_set_owner(subject, &said);
-	is_said = said.owner == facts->owner && is_same_site(&said.owner_site, &facts->owner_site);
+	is_said = said.owner == facts->owner;
 	return buffer_append_format(buffer, "; overridden: %s wins, according to ",
 				    owners[facts->owner]) &&
 	       (is_said ? buffer_append_format(buffer, "line %u of the rule file",
@@ -68,14 +66,8 @@ const char *rules_say_site(const struct rules_subject *subject, const struct fac
 	const struct rule_column *column = rule_column(subject->rule, id);
 	bool cloud = view_is_cloud(subject->view, site);
 
-	if (facts->owner == OWNER_NAMED && rules_may_own(subject, id) &&
-	    is_same_site(&facts->owner_site, site))
-		return "the owner";
-	if (column->winner == WINNER_CREATOR && !subject->has_home &&
-	    is_same_site(&facts->creator, site))
+	if (column->winner == WINNER_CREATOR && is_same_site(&facts->creator, site))
 		return cloud ? "the cloud, which created the object"
 			     : "the site that created the object";
-	if (facts->has_home && is_same_site(&facts->home, site))
-		return "the home site";
 	return cloud ? "the cloud" : "a site";
 }

@@ -79,11 +79,9 @@ bool rules_replicate_secrets(const struct rules *rules)
 	return true;
 }
 
-/* Shared sites have one key space, in which the bootstrap data of several clusters would mix. */
 bool rules_replicate_bootstrap(const struct rules *rules)
 {
-	return rules->profile == PROFILE_TWIN &&
-	       (rules->role == RULES_ROLE_HUB || is_on(rules, rules->backs_up_bootstrap)) &&
+	return (rules->role == RULES_ROLE_HUB || is_on(rules, rules->backs_up_bootstrap)) &&
 	       rules_replicate_secrets(rules);
 }
 

@@ -4,7 +4,7 @@
  *
  * So everything travels both ways but what an apiserver keeps for itself: both apiservers run on
  * what seems to be one cluster, and each writes its own.  Where both sides wrote, who created the
- * object has authority, or the home of its namespace where one is named; what is observed (status,
+ * object has authority; what is observed (status,
  * bindings) is the site's, for there the controllers are. */
 #include "sync/core/rules/internal.h"
 

@@ -116,17 +116,9 @@ void rules_warn(const struct rules *rules, const struct known_sites *sites, rule
 
 	if (sites)
 		sink.sites = *sites;
-	if (sink.sites.lack_profile) {
-		snprintf(text, sizeof(text),
-			 "the rule file has no effect, because no site has its profile; write "
-			 "`profile: %s`",
-			 rules->profile == PROFILE_TWIN ? "shared" : "twin");
-		report(&sink, text);
-	}
 	for (size_t i = 0; i < rules->doubt_count; i++)
 		report(&sink, rules->doubts[i]);
-	/* With the profile shared, the parser has already reported every site name. */
-	for (size_t i = 0; rules->profile == PROFILE_TWIN && i < rules->namespace_count; i++) {
+	for (size_t i = 0; i < rules->namespace_count; i++) {
 		const struct rules_namespace *entry = &rules->namespaces[i];
 
 		check_owner(&sink, entry->line, "owner", entry->owner_name);

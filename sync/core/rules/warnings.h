@@ -11,8 +11,7 @@
 struct known_sites {
 	const struct bytes *names; /* ascending */
 	size_t count;
-	bool is_complete;  /* No other site exists.  Only a hub can know that. */
-	bool lack_profile; /* There are sites, and none has the profile of the file. */
+	bool is_complete; /* No other site exists.  Only a hub can know that. */
 };
 
 /* The text is valid during the call.  It quotes the file, so escape it for a terminal. */

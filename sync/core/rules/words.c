@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/rules/internal.h"
 
-const char *const rules_profile_words[] = {"twin", "shared"};
 const char *const rules_flow_words[] = {"never", "up", "down", "both"};
 const char *const rules_existence_words[] = {"delete-wins", "update-wins"};
 const char *const rules_group_words[] = {"core", "events"};

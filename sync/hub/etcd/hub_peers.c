@@ -60,7 +60,7 @@ static void add_rows(struct hub_etcd *etcd, const char *hub, json_t *sites, json
 		const char *name = name_of(site);
 		const json_t *known = json_object_get(rows, name);
 
-		if (!name[0] || daemon_find_site(etcd->daemon, name) || (known && !is_linked(site)))
+		if (daemon_find_site(etcd->daemon, name) || (known && !is_linked(site)))
 			continue;
 		json_object_set_new(site, "hub", json_string(hub));
 		json_object_set(rows, name, site);
@@ -362,8 +362,8 @@ static bool is_orphan_key(struct hub_etcd *etcd, const char *key)
 		return false;
 	snprintf(name, sizeof(name), "%.*s", (int)strcspn(begin, "/"), begin);
 	site = daemon_find_site(etcd->daemon, name);
-	return !site || bytes_equal(rules_registry(rules_of_site(etcd->daemon, site)),
-				    BYTES_LITERAL("/registry/"));
+	return !site ||
+	       bytes_equal(rules_registry(etcd->daemon->rules), BYTES_LITERAL("/registry/"));
 }
 
 void hub_peers_put_etcd(struct hub_etcd *etcd, struct out *out)

@@ -7,7 +7,7 @@
  *   sites           a row for each site that the hub serves, as in `kedge status`, with the
  *                   additional object "for-hubs" (sync/hub/fleet_rows.h)
  *   sites-omitted   how many rows did not fit into HUB_PEERS_BYTES_MAX
- *   shares-pauses   true: the hub obeys pauses.h.  Releases up to 0.3.0 report only `sites`
+ *   shares-pauses   always true, because releases up to 0.7.0 refuse a pause without it
  *   rules           a checksum of the hub's rule file
  *
  * Threads: the daemon's loop. */

@@ -2,9 +2,9 @@
 /* pause_table.h - which sites are paused, as the hubs on one etcd share it.
  *
  * The table is a JSON object in the etcd key /sites.hub/pauses: {"berlin": 1766000000000}.  The
- * number is the version of the latest decision: positive for a pause, negative for a resume.  The
- * empty name stands for all sites of profile shared.  Two tables merge by taking the higher version
- * of each site, so hubs write their decisions back after the etcd was restored from a snapshot.
+ * number is the version of the latest decision: positive for a pause, negative for a resume.  Two
+ * tables merge by taking the higher version of each site, so hubs write their decisions back after
+ * the etcd was restored from a snapshot.
  *
  * A hub also keeps each pause as the file DATA_DIR/sync/paused.NAME, which contains the version.
  * A hub without an etcd leaves that file empty; its modification time is then the version.

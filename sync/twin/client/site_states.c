@@ -28,7 +28,6 @@ static enum err out_of_memory(char *problem)
 struct stored_sites {
 	json_t *states;
 	json_t *reported; /* has a member for each site whose object the server keeps up to date */
-	bool lacks_rpc;	  /* The server is an etcd, or runs release 0.4.0 or older. */
 };
 
 /* See shim/rpc/reported_sites.c.  Any message without fields serves as the request. */
@@ -41,8 +40,7 @@ static enum err read_reported(struct etcd_client *etcd, struct stored_sites *sit
 	struct reader reader = reader_of(answer);
 	struct field name;
 
-	sites->lacks_rpc = status == STATUS_UNIMPLEMENTED;
-	if (status && !sites->lacks_rpc)
+	if (status && status != STATUS_UNIMPLEMENTED) /* An etcd lacks this call. */
 		return ERR_TIMEOUT;
 	while (reader_next(&reader, &name))
 		if (name.number == 2 && name.type == FIELD_BYTES &&
@@ -52,21 +50,18 @@ static enum err read_reported(struct etcd_client *etcd, struct stored_sites *sit
 	return ERR_OK;
 }
 
-/* A hub of release 0.4.0 cannot confirm its objects, which have no condition Healthy. */
-static bool needs_confirmation(const struct stored_sites *sites, const json_t *object)
+static bool needs_confirmation(const json_t *object)
 {
-	if (sites->lacks_rpc && !object_json_condition(object, "Healthy"))
-		return false;
 	return object_json_is(object, "status.state", card_states[CARD_IN_SYNC]) ||
 	       object_json_is(object, "status.state", card_states[CARD_CATCHING_UP]);
 }
 
 /* Rewrites the text of an object that the server has not confirmed.  False: no memory. */
-static bool withdraw_state(const struct stored_sites *sites, json_t *text)
+static bool withdraw_state(json_t *text)
 {
 	json_t *object = json_loads(json_string_value(text), 0, NULL);
 	char *changed = NULL;
-	bool ok = !needs_confirmation(sites, object);
+	bool ok = !needs_confirmation(object);
 
 	if (!ok && site_card_set_unknown(json_object_get(object, "status"),
 					 clock_system.wall_ms(clock_system.context))) {
@@ -92,7 +87,7 @@ static enum err take_object(void *context, const struct kv *kv, char *problem)
 	if (!text)
 		return ERR_OK;
 	if (json_object_setn_new(sites->states, name, name_size, text) ||
-	    (!json_object_getn(sites->reported, name, name_size) && !withdraw_state(sites, text)))
+	    (!json_object_getn(sites->reported, name, name_size) && !withdraw_state(text)))
 		return out_of_memory(problem);
 	return ERR_OK;
 }
@@ -190,7 +185,7 @@ static enum err add_sites(struct etcd_client *etcd, const struct site_list *list
 	if (!e && !reports.are_restored)
 		e = keys_read(etcd, HUB_MEMBERSHIP_LIVE, 0, &taker, problem);
 	for (size_t i = 0; !e && i < list->count; i++)
-		if (list->sites[i].profile == PROFILE_TWIN && list->sites[i].state != SITE_REMOVED)
+		if (!list->sites[i].is_shared && list->sites[i].state != SITE_REMOVED)
 			e = add_site(&list->sites[i], &reports, states, problem);
 	json_decref(reports.rows);
 	json_decref(reports.pauses);

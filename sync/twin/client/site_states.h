@@ -16,7 +16,7 @@
 
 #include <jansson.h>
 
-/* Adds a member to `states` for each site of the profile twin: the site's name, and its Site object
+/* Adds a member to `states` for each site: the site's name, and its Site object
  * as a string, which needs a fraction of the memory of a tree. */
 enum err site_states_read(struct etcd_client *etcd, json_t *states,
 			  char problem[STORE_PROBLEM_BYTES]);

@@ -37,7 +37,7 @@ static const char *const gap_texts[GAPS] = {
 	[GAP_SITE_RULES] = "The site's own rule file keeps such objects local. Use kubectl at the "
 			   "site.",
 	[GAP_UNKNOWN_RULES] = "The site has other sync rules than the hub, and may keep such "
-			      "objects local. Releases up to 0.5.0 do not report their rules.",
+			      "objects local.",
 	[GAP_PARTIAL_TWIN] =
 		"A transfer to the hub is unfinished. It continues while the site is connected.",
 	[GAP_HELD] =
@@ -114,7 +114,6 @@ static enum status probe_twins(struct coverage_check *check, struct hub_client *
 
 /* --- rules ------------------------------------------------------------------------------------ */
 
-/* A hub of release 0.4.0 does not publish its rules. */
 static bool load_rules(struct coverage_check *check, struct hub_client *hub, char *problem)
 {
 	char why[RULES_PROBLEM_BYTES] = "out of memory";
@@ -128,11 +127,7 @@ static bool load_rules(struct coverage_check *check, struct hub_client *hub, cha
 			 why);
 		return false;
 	}
-	if (rules_profile_of(check->rules) == PROFILE_TWIN)
-		return true;
-	rules_free(check->rules);
-	check->rules = NULL;
-	return !rules_builtin(PROFILE_TWIN, &check->rules);
+	return true;
 }
 
 /* The key of the objects that the target selects, with LOCAL_RULES_ANY for each open part. */

@@ -106,7 +106,7 @@ static void read_status(struct get_site *site, const json_t *object, int64_t now
 	site->has_partial_twin = json_is_true(object_json_at(object, "status.partialTwin"));
 	site->has_held_changes = object_json_integer(object, "status.held") > 0 ||
 				 site->state == CARD_OBJECTS_TOO_LARGE;
-	/* This covers a hub whose writes hang, and the unconfirmed objects of release 0.4.0. */
+	/* This covers a hub whose writes hang. */
 	if (site->state == CARD_IN_SYNC && site->last_sync_s &&
 	    now_s - site->last_sync_s > STALE_OBJECT_S)
 		site->state = CARD_UNKNOWN;
@@ -302,11 +302,10 @@ static int select_names(struct get_sites *sites, struct bytes names)
 		struct get_site *site = find_site(sites, name);
 
 		if (!site)
-			return verb_cannot("the hub has no twin of this name; shared sites have "
-					   "none. Run `kedge get sites` "
-					   "for a list, or select sites with LABEL=VALUE.",
-					   "read the site \"%.*s\"", (int)name.size,
-					   (const char *)name.data);
+			return verb_cannot(
+				"the hub has no twin of this name. Run `kedge get sites` "
+				"for a list, or select sites with LABEL=VALUE.",
+				"read the site \"%.*s\"", (int)name.size, (const char *)name.data);
 		site->is_selected = true;
 	}
 	return EXIT_OK;

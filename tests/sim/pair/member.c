@@ -179,7 +179,7 @@ static enum err merge(void *context, struct apply *apply, const struct pair_chan
 	if (!reunion.rules) {
 		struct rules *rules;
 
-		assert(!rules_builtin(PROFILE_TWIN, &rules));
+		assert(!rules_builtin(&rules));
 		reunion.rules = rules;
 	}
 	reunion.here = member->number;

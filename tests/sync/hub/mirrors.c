@@ -120,7 +120,7 @@ static _Noreturn void serve(const struct etcd_access *access, const char *folder
 
 	on_loop.fn = open_site;
 	moved.fn = head_moved;
-	if (loop_new(&loop) || stampers_new(&stampers) || rules_builtin(PROFILE_TWIN, &rules))
+	if (loop_new(&loop) || stampers_new(&stampers) || rules_builtin(&rules))
 		die("out of memory");
 	wanted.stamp = stampers_hook(stampers);
 	if (mirrors_open(&config, &mirrors, problem))

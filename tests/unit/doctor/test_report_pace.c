@@ -90,8 +90,6 @@ static void test_a_hub_that_does_not_accept_reports_is_called_rarely(void **stat
 	(void)state;
 	boot(true);
 	occasion.is_waiting = true;
-	assert_int_equal(calls_within(DAY_S, REPORT_UNSUPPORTED), 2);
-	boot(true);
 	assert_in_range(calls_within(DAY_S, REPORT_REVOKED), 2, 15);
 	boot(true);
 	assert_in_range(calls_within(DAY_S, REPORT_REFUSED), 24, 35);

@@ -360,7 +360,7 @@ void rig_new(struct engine_rig *rig, size_t sites, bool star)
 void rig_new_in(struct engine_rig *rig, size_t sites, bool star, const char *folder)
 {
 	*rig = (struct engine_rig){.site_count = sites};
-	assert_int_equal(rules_builtin(PROFILE_TWIN, &rig->rules), ERR_OK);
+	assert_int_equal(rules_builtin(&rig->rules), ERR_OK);
 	for (size_t i = 0; i < sites; i++) {
 		init_site(rig, i, star && i == 0, star);
 		rig->sites[i].is_synced = folder != NULL;
@@ -373,7 +373,7 @@ void rig_new_twin(struct engine_rig *rig, size_t sites, size_t started)
 {
 	*rig = (struct engine_rig){.site_count = 2 * sites};
 	assert_true(2 * sites <= RIG_SITES_MAX);
-	assert_int_equal(rules_builtin(PROFILE_TWIN, &rig->rules), ERR_OK);
+	assert_int_equal(rules_builtin(&rig->rules), ERR_OK);
 	make_dir(rig->hub.dir, NULL);
 	for (size_t i = 0; i < 2 * sites; i++)
 		init_site(rig, i, i >= sites, true);
@@ -718,41 +718,4 @@ int64_t rig_count_staged(struct rig_site *site)
 	assert_int_equal(records_scan(&site->engine->reader, RECORD_STAGED, count_record, &count),
 			 ERR_OK);
 	return count;
-}
-
-static enum err prepare_claimed(struct job *base)
-{
-	struct merge_job *job = container_of(base, struct merge_job, job);
-
-	job->record = *peer_record_of(base->engine, &job->record.site);
-	return merge_job_prepare(job);
-}
-
-static void claimed_done(struct job *base, enum err e)
-{
-	assert_int_equal(merge_job_finish(container_of(base, struct merge_job, job), e), ERR_OK);
-}
-
-void rig_merge_with_claim(struct rig_link *link, struct bytes message)
-{
-	struct engine_peer *peer = link->back->peer;
-	struct inbound *inbound = inbound_new(peer, message);
-	struct session_page *page = &inbound->message.as.session_page;
-	struct claim claim = {claim_number(page->session, GROUP_CORE),
-			      peer->engine->asking->theirs};
-	struct merge_job *job = merge_job_new(peer, inbound, GROUP_CORE, &(struct vector){0});
-
-	for (size_t i = 0; i < page->entry_count; i++) {
-		page->entries[i].claims = &claim.id;
-		page->entries[i].claim_count = 1;
-	}
-	job->entries = page->entries;
-	job->entry_count = job->merged = page->entry_count;
-	job->merge.claims = &claim;
-	job->merge.claim_count = 1;
-	job->job.steps.prepare = prepare_claimed;
-	job->job.steps.done = claimed_done;
-	job_add(&job->job);
-	turn(link->to);
-	inbound_free(inbound);
 }

@@ -134,7 +134,5 @@ void rig_expect_same(struct rig_site *a, struct rig_site *b);
 void rig_expect_equal(struct engine_rig *rig);
 
 int64_t rig_count_staged(struct rig_site *site);
-/* Merges a page of a full resync at once, with a claim, as releases up to 0.5.0 did. */
-void rig_merge_with_claim(struct rig_link *link, struct bytes message);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_engine_cover.c - a hub that has a part of a site's keys, and other parts later. */
+#include "shim/base/version.h"
 #include "sync/core/engine/resync/cover.h"
 #include "tests/unit/engine/engine_rig.h"
 #include "tests/unit/sync/random.h"
@@ -435,37 +436,47 @@ static void test_a_hub_has_no_say_in_what_it_does_not_take(void **state)
 	rig_free(&rig);
 }
 
-/* As release 0.1.0 says it. */
-static void know_no_parts(struct hello *hello)
+static void omit_proofs(struct hello *hello)
 {
-	hello->protocol = 1;
-	hello->protocol_oldest = 0;
+	hello->proofs_from = 0;
 }
 
-static bool say_as_before(struct rig_link *link, struct bytes bytes)
+static bool say_as_release_0_5(struct rig_link *link, struct bytes bytes)
 {
-	return say_otherwise(link, bytes, SITE, know_no_parts);
+	return say_otherwise(link, bytes, SITE, omit_proofs);
 }
 
-/* It would take for deleted what the hub has not. */
-static void test_a_site_that_knows_nothing_of_parts_is_refused(void **state)
+static void test_a_site_without_proofs_is_refused_until_it_is_upgraded(void **state)
 {
+	struct peer_status status;
 	struct engine_rig rig;
+	bool is_too_old = false;
 
 	(void)state;
 	begin(&rig);
-	rig.spy = say_as_before;
+	rig_disconnect(&rig, SITE, HUB);
+	rig_delete(&rig.sites[SITE], KEY("dev", "b"));
+	rig_delete(&rig.sites[HUB], KEY("shop", "a"));
+	rig.spy = say_as_release_0_5;
+	connect(&rig);
+	while (rig_step(&rig))
+		;
+	for (size_t i = 0; i < rig.link_count; i++) {
+		if (!rig.links[i].up || rig.links[i].from->number != HUB)
+			continue;
+		engine_peer_status(rig.links[i].peer, &status);
+		is_too_old = status.is_too_old && !status.ready;
+		assert_string_equal(status.release, KEDGE_VERSION);
+	}
+	assert_true(is_too_old && rig.sites[SITE].notices[NOTICE_PEER_REFUSED] > 0);
+	expect(&rig.sites[HUB], KEY("dev", "b"), WIDGET("b", "1"));
+	expect(&rig.sites[SITE], KEY("shop", "a"), WIDGET("a", "1"));
+	rig.spy = NULL;
 	rig_disconnect(&rig, SITE, HUB);
 	connect(&rig);
 	settle(&rig, "");
-	assert_int_equal(rig.sites[HUB].notices[NOTICE_PEER_REFUSED], 0);
-	take(&rig, "shop");
-	for (int round = 0; round < 100; round++)
-		if (!rig_step(&rig) && !link_anew(&rig))
-			pass(&rig);
-	assert_true(rig.sites[HUB].notices[NOTICE_PEER_REFUSED] > 0);
-	assert_true(rig.sites[SITE].notices[NOTICE_PEER_REFUSED] > 0);
-	expect(&rig.sites[SITE], KEY("dev", "b"), WIDGET("b", "1"));
+	expect(&rig.sites[HUB], KEY("dev", "b"), NULL);
+	expect(&rig.sites[SITE], KEY("shop", "a"), NULL);
 	rig_free(&rig);
 }
 
@@ -601,7 +612,7 @@ int main(void)
 		cmocka_unit_test(test_other_rules_amid_a_change_lose_nothing),
 		cmocka_unit_test(test_a_stop_amid_a_change_loses_nothing),
 		cmocka_unit_test(test_a_hub_has_no_say_in_what_it_does_not_take),
-		cmocka_unit_test(test_a_site_that_knows_nothing_of_parts_is_refused),
+		cmocka_unit_test(test_a_site_without_proofs_is_refused_until_it_is_upgraded),
 		cmocka_unit_test(test_random_changes_lose_nothing),
 	};
 

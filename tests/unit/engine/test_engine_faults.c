@@ -108,7 +108,7 @@ static void put_much(struct rig_site *site, const char *key, size_t size)
 }
 
 /* Each value fits into a message, and what is known of the key, all three, does not. */
-static void test_what_three_sites_wrote_apart_comes_in_pieces(void **state)
+static void test_what_three_sites_wrote_apart_comes_in_segments(void **state)
 {
 	struct engine_rig rig;
 
@@ -123,105 +123,6 @@ static void test_what_three_sites_wrote_apart_comes_in_pieces(void **state)
 	rig_settle(&rig);
 	rig_expect_equal(&rig);
 	rig_expect_equal_vectors(&rig);
-	rig_free(&rig);
-}
-
-static bool one_is_changed;
-
-/* As if the page had been made anew of something else between two pieces. */
-static bool change_a_piece(struct rig_link *link, struct bytes bytes)
-{
-	struct buffer buffer = BUFFER_INIT(MESSAGE_BYTES_MAX);
-	struct message message;
-	struct arena arena;
-	bool is_changed;
-
-	arena_init(&arena, MESSAGE_ARENA_BYTES_MAX + MIB);
-	assert_int_equal(message_decode(bytes, &arena, &message), ERR_OK);
-	link->back->peer->transfers.takes_segments = false; /* as up to release 0.4.0 */
-	is_changed = !one_is_changed && message.kind == MESSAGE_SESSION_PAGE &&
-		     message.as.session_page.piece_from;
-	if (is_changed) {
-		struct bytes *piece = &message.as.session_page.piece;
-
-		assert_true(arena_copy(&arena, *piece, piece));
-		((uint8_t *)piece->data)[piece->size / 2] ^= 1;
-		assert_int_equal(message_encode(&message, &buffer), ERR_OK);
-		rig_deliver(link, buffer_bytes(&buffer));
-		one_is_changed = true;
-	}
-	message_fini(&message);
-	arena_fini(&arena);
-	buffer_fini(&buffer);
-	return is_changed;
-}
-
-static void test_pieces_of_two_pages_make_none(void **state)
-{
-	struct engine_rig rig;
-
-	(void)state;
-	rig_new(&rig, 2, true);
-	put_much(&rig.sites[0], KEY, MESSAGE_BYTES_MAX);
-	rig.spy = change_a_piece;
-	rig_connect(&rig, 0, 1);
-	rig_settle(&rig);
-	assert_true(one_is_changed);
-	rig_expect_equal(&rig);
-	rig_free(&rig);
-}
-
-/* As from an older site, which takes whole messages alone. */
-static bool ask_for_no_pieces(struct rig_link *link, struct bytes bytes)
-{
-	struct buffer buffer = BUFFER_INIT(MESSAGE_BYTES_MAX);
-	struct message message;
-	struct arena arena;
-	bool is_fetch;
-
-	arena_init(&arena, MESSAGE_ARENA_BYTES_MAX + MIB);
-	assert_int_equal(message_decode(bytes, &arena, &message), ERR_OK);
-	link->back->peer->transfers.takes_segments = false;
-	is_fetch = message.kind == MESSAGE_SESSION_FETCH;
-	if (is_fetch) {
-		message.as.session_fetch.takes_pieces = false;
-		assert_int_equal(message_encode(&message, &buffer), ERR_OK);
-		rig_deliver(link, buffer_bytes(&buffer));
-	}
-	message_fini(&message);
-	arena_fini(&arena);
-	buffer_fini(&buffer);
-	return is_fetch;
-}
-
-#define TRIES 3 /* of the older site to compare */
-
-/* Nothing is lost: the key and what came after it wait until the older site is updated. */
-static void test_a_key_that_an_older_site_cannot_take_is_named(void **state)
-{
-	struct engine_rig rig;
-	struct rig_site *hub = &rig.sites[0];
-	struct peer_status status;
-
-	(void)state;
-	rig_new(&rig, 2, true);
-	put_much(hub, KEY, MESSAGE_BYTES_MAX);
-	rig.spy = ask_for_no_pieces;
-	rig_connect(&rig, 0, 1);
-	for (engine_peer_status(rig.links[1].peer, &status); status.sessions < TRIES;
-	     engine_peer_status(rig.links[1].peer, &status)) {
-		rig_step(&rig);
-		rig.now_ms += 1000;
-		engine_tick(rig.sites[1].engine);
-	}
-	assert_int_equal(hub->notices[NOTICE_TOO_LARGE], 1);
-	engine_peer_status(rig.links[0].peer, &status);
-	assert_string_equal(status.too_large, KEY);
-	rig.spy = NULL;
-	rig_settle(&rig);
-	rig_expect_equal(&rig);
-	engine_peer_status(rig.links[0].peer, &status);
-	assert_string_equal(status.too_large, "");
 	rig_free(&rig);
 }
 
@@ -384,7 +285,7 @@ static void test_a_delta_builds_on_the_window_before_it(void **state)
 	rig_free(&rig);
 }
 
-/* --- claims ----------------------------------------------------------------------------------- */
+/* --- copies, and machines that are set back --------------------------------------------------- */
 
 #define WIDGET_ANEW                                                                                \
 	"{\"apiVersion\":\"example.com/v1\",\"kind\":\"Widget\",\"metadata\":{\"name\":\"w\","     \
@@ -403,52 +304,6 @@ static bool break_off(struct rig_link *link, struct bytes message, size_t asker,
 	rig_disconnect(rig, link->from->number, link->to->number);
 	return true;
 }
-
-static bool break_off_after_a_page(struct rig_link *link, struct bytes message)
-{
-	return break_off(link, message, 1, rig_merge_with_claim);
-}
-
-/* Site 3 creates an object, deletes it, creates it anew and deletes it again.  Site 1 hears of the
- * end in a comparison that breaks off, and knows by a claim alone that the second one was deleted.
- * Site 0 compares with it, and both have no such key: it must take the claim all the same, for site
- * 2 still has that object. */
-static void test_sites_are_equal_when_their_claims_are(void **state)
-{
-	struct engine_rig rig;
-
-	(void)state;
-	rig_new(&rig, 4, false);
-	rig_put(&rig.sites[3], KEY, WIDGET);
-	rig_connect(&rig, 1, 3);
-	rig_settle(&rig);
-	rig_disconnect(&rig, 1, 3);
-	rig_put(&rig.sites[3], OTHER_KEY, WIDGET);
-	rig_compact(&rig.sites[3]);
-	rig_delete(&rig.sites[3], KEY);
-	rig_put(&rig.sites[3], KEY, WIDGET_ANEW);
-	rig_connect(&rig, 2, 3);
-	rig_settle(&rig);
-	rig_disconnect(&rig, 2, 3);
-	rig_delete(&rig.sites[3], KEY);
-	rig.is_slow = true;
-	rig.spy = break_off_after_a_page;
-	rig_connect(&rig, 1, 3);
-	rig_settle(&rig);
-	assert_null(rig.spy);
-	rig.is_slow = false;
-	assert_null(rig_get(&rig.sites[1], KEY));
-	rig_connect(&rig, 0, 1);
-	rig_settle(&rig);
-	rig_disconnect(&rig, 0, 1);
-	rig_connect(&rig, 0, 2);
-	rig_settle(&rig);
-	assert_null(rig_get(&rig.sites[0], KEY));
-	assert_null(rig_get(&rig.sites[2], KEY));
-	rig_free(&rig);
-}
-
-/* --- copies, and machines that are set back --------------------------------------------------- */
 
 #define THIRD_KEY "/registry/example.com/widgets/default/third"
 
@@ -971,13 +826,10 @@ int main(void)
 		cmocka_unit_test(test_what_a_vector_gains_during_a_job_is_told_on),
 		cmocka_unit_test(test_rows_that_stay_cost_no_windows),
 		cmocka_unit_test(test_a_page_takes_what_a_message_can_hold),
-		cmocka_unit_test(test_what_three_sites_wrote_apart_comes_in_pieces),
-		cmocka_unit_test(test_pieces_of_two_pages_make_none),
-		cmocka_unit_test(test_a_key_that_an_older_site_cannot_take_is_named),
+		cmocka_unit_test(test_what_three_sites_wrote_apart_comes_in_segments),
 		cmocka_unit_test(test_a_peer_that_is_away_does_not_use_up_the_quota),
 		cmocka_unit_test(test_a_comparison_sees_one_moment),
 		cmocka_unit_test(test_a_delta_builds_on_the_window_before_it),
-		cmocka_unit_test(test_sites_are_equal_when_their_claims_are),
 		cmocka_unit_test(test_what_others_wrote_is_told_anew_with_its_object),
 		cmocka_unit_test(test_a_write_under_way_keeps_its_name),
 		cmocka_unit_test(test_a_copy_does_not_put_its_original_in_doubt),

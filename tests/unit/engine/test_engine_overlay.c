@@ -338,13 +338,16 @@ static void test_it_outlives_a_restart(void **state)
 
 static void test_other_rules_leave_it_on(void **state)
 {
+	char problem[RULES_PROBLEM_BYTES];
 	struct fixture fixture;
 	struct rules *rules;
 
 	(void)state;
 	begin(&fixture);
 	overlay(&fixture, true);
-	assert_int_equal(rules_builtin(PROFILE_SHARED, &rules), ERR_OK);
+	assert_int_equal(rules_parse(BYTES_LITERAL("rules: [{key: nodes, winners: {spec: cloud}}]"),
+				     &rules, problem),
+			 ERR_OK);
 	assert_int_equal(engine_set_rules(fixture.hub->engine, rules), ERR_OK);
 	rig_settle(&fixture.rig);
 	expect(fixture.hub, node("a", "", unknown));

@@ -125,19 +125,6 @@ static void test_a_twin_is_whole_again_once_a_replacement_has_synced(void **stat
 	rig_start(site);
 }
 
-static void test_the_claim_of_an_earlier_release_marks_a_partial_twin(void **state)
-{
-	struct vector pinned = {0};
-
-	(void)state;
-	fill(3, "1");
-	assert_int_equal(engine_vector(site->engine, GROUP_CORE, &pinned), ERR_OK);
-	assert_int_equal(claims_add(&twin->engine->claims, claim_number(8, GROUP_CORE), &pinned),
-			 ERR_OK);
-	vector_fini(&pinned);
-	assert_int_equal(twin_state_of(twin->engine), TWIN_PARTIAL);
-}
-
 static void test_a_window_gives_up_early_on_a_large_merge(void **state)
 {
 	static char value[256 * KIB];
@@ -170,7 +157,6 @@ int main(void)
 						finish),
 		SYNCED(test_an_interrupted_window_leaves_a_partial_twin),
 		SYNCED(test_a_twin_is_whole_again_once_a_replacement_has_synced),
-		SYNCED(test_the_claim_of_an_earlier_release_marks_a_partial_twin),
 		SYNCED(test_a_window_gives_up_early_on_a_large_merge),
 	};
 

@@ -44,8 +44,8 @@ static void test_a_row_comes_back(void **state)
 				       .overlaid = random_below(2),
 				       .tag = random_next(),
 				       .touches = touches,
-				       .claims = claims,
-				       .claim_count = random_below(4),
+				       .claims =
+					       bytes_of(claims, sizeof(*claims) * random_below(4)),
 				       .state = BYTES_LITERAL("state")};
 		struct row_meta back;
 		struct arena arena;
@@ -68,9 +68,7 @@ static void test_a_row_comes_back(void **state)
 		assert_int_equal(back.touch_count, row.touch_count);
 		for (size_t i = 0; i < row.touch_count; i++)
 			assert_true(has_dot(&back, &touches[i]));
-		assert_int_equal(back.claim_count, row.claim_count);
-		for (size_t i = 0; i < row.claim_count; i++)
-			assert_true(back.claims[i] == claims[i]);
+		assert_true(bytes_equal(back.claims, row.claims));
 		assert_true(bytes_equal(back.state, row.state));
 		for (size_t size = 1; size < bytes.size - row.state.size; size++)
 			assert_int_equal(row_meta_decode(bytes_of(bytes.data, size), &arena, &back),

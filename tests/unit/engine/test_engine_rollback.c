@@ -286,68 +286,6 @@ static void test_nobody_hears_of_half_a_rollback(void **state)
 	}
 }
 
-/* An older release merges the page, and then the link is gone. */
-static bool break_off_after_a_page(struct rig_link *link, struct bytes message)
-{
-	struct engine_rig *rig = link->from->rig;
-
-	if (link->to->number != 0 || kind_of(message) != MESSAGE_SESSION_PAGE)
-		return false;
-	rig->spy = NULL;
-	rig_merge_with_claim(link, message);
-	rig_disconnect(rig, link->from->number, link->to->number);
-	return true;
-}
-
-/* The hub has what site 2 wrote from a comparison that has not ended: its vector does not name
- * these writes, only the claims of the keys do. */
-static void test_what_the_peer_has_by_claims_alone_is_undone(void **state)
-{
-	struct engine_rig rig;
-	char path[512];
-
-	(void)state;
-	rig_new(&rig, 3, false);
-	rig_connect(&rig, 0, 1);
-	rig_connect(&rig, 0, 2);
-	rig_put(&rig.sites[1], KEY("changed"), WIDGET("changed", "old"));
-	rig_put(&rig.sites[1], KEY("deleted"), WIDGET("deleted", "old"));
-	rig_settle(&rig);
-	save(&rig.sites[1], path);
-	rig_disconnect(&rig, 0, 1);
-	rig_disconnect(&rig, 0, 2);
-	rig_put(&rig.sites[2], KEY("created"), WIDGET("created", "new"));
-	rig_put(&rig.sites[2], KEY("changed"), WIDGET("changed", "newer"));
-	rig_compact(&rig.sites[2]);
-	rig_put(&rig.sites[2], KEY("changed"), WIDGET("changed", "new"));
-	rig_delete(&rig.sites[2], KEY("deleted"));
-	rig.is_slow = true;
-	rig.spy = break_off_after_a_page;
-	rig_connect(&rig, 0, 2);
-	rig_settle(&rig);
-	assert_null(rig.spy);
-	rig.is_slow = false;
-	expect(&rig.sites[0], KEY("created"), WIDGET("created", "new"));
-	expect(&rig.sites[0], KEY("changed"), WIDGET("changed", "new"));
-	expect(&rig.sites[0], KEY("deleted"), NULL);
-	restore(&rig.sites[1], path, true);
-	rig_connect(&rig, 0, 1);
-	rig_settle(&rig);
-	for (size_t others = 0; others < 2; others++) {
-		for (size_t i = 0; i < 2 + others; i++) {
-			expect(&rig.sites[i], KEY("created"), NULL);
-			expect(&rig.sites[i], KEY("changed"), WIDGET("changed", "old"));
-			expect(&rig.sites[i], KEY("deleted"), WIDGET("deleted", "old"));
-			assert_int_equal(rig.sites[i].notices[NOTICE_SIBLINGS], 0);
-		}
-		if (!others)
-			rig_connect(&rig, 0, 2);
-		rig_settle(&rig);
-	}
-	rig_expect_equal(&rig);
-	rig_free(&rig);
-}
-
 #define EVENT "/registry/events/default/e"
 
 /* Site 0 has an event when its state is pinned: a window brings it while keys are compared. */
@@ -595,7 +533,6 @@ int main(void)
 		cmocka_unit_test(test_what_waited_for_a_person_is_not_undone),
 		cmocka_unit_test(test_a_rollback_that_breaks_off_begins_anew),
 		cmocka_unit_test(test_nobody_hears_of_half_a_rollback),
-		cmocka_unit_test(test_what_the_peer_has_by_claims_alone_is_undone),
 		cmocka_unit_test(test_events_that_come_meanwhile_are_not_written_anew),
 		cmocka_unit_test(test_a_hub_rolls_back_the_sites_that_it_had),
 		cmocka_unit_test(test_who_had_no_peer_before_the_restore_undoes_nothing),

@@ -25,8 +25,6 @@ static struct rig_site *const hub = &rig.sites[HUB], *const site = &rig.sites[SI
 static size_t carried;
 static int64_t outage_ms;
 static void (*after_message)(void);
-static bool hides_segments; /* each side takes the other for release 0.4.0 */
-static bool all_overtake;   /* any put arrives in an overtaking window, as from release 0.5.0 */
 
 static void deliver(struct rig_link *link, struct bytes bytes)
 {
@@ -36,17 +34,13 @@ static void deliver(struct rig_link *link, struct bytes bytes)
 
 	arena_init(&arena, MESSAGE_ARENA_BYTES_MAX);
 	assert_int_equal(message_decode(bytes, &arena, &message), ERR_OK);
-	if (hides_segments && message.kind == MESSAGE_HELLO)
-		message.as.hello.takes_segments = false;
 	if (message.kind == MESSAGE_WINDOW) {
 		struct window *window = &message.as.window;
 
 		for (size_t i = 0; window->overtakes && i < window->entry_count; i++)
 			assert_true(bytes_equal(window->entries[i].key,
 						BYTES_LITERAL(LEASES "renewed")));
-		window->overtakes |= all_overtake;
 	}
-	assert_false(hides_segments && message.kind == MESSAGE_SEGMENT);
 	assert_int_equal(message_encode(&message, &changed), ERR_OK);
 	rig_deliver(link, buffer_bytes(&changed));
 	message_fini(&message);
@@ -178,7 +172,6 @@ static int start_new(void **state)
 	carried = 0;
 	outage_ms = 0;
 	after_message = NULL;
-	hides_segments = all_overtake = false;
 	return 0;
 }
 
@@ -253,8 +246,9 @@ static void test_a_large_object_resumes_although_it_changes(void **state)
 	"\"ownerReferences\":[{\"uid\":\"" owner "\"}],\"uid\":\"u\"}," \
 	"\"spec\":{\"holderIdentity\":\"n\",\"renewTime\":\"" time "\"}}\n"
 
-static void expect_only_renewals_to_overtake(void)
+static void test_only_renewals_of_heartbeats_overtake(void **state)
 {
+	(void)state;
 	rig_put(site, LEASES "renewed", LEASE("a", "1"));
 	rig_put(site, LEASES "adopted", LEASE("a", "1"));
 	rig_connect(&rig, HUB, SITE);
@@ -262,7 +256,7 @@ static void expect_only_renewals_to_overtake(void)
 	cut();
 	site->engine->reconnects.no_deltas_from[GROUP_CORE] =
 		hub->engine->records[0].cursors[GROUP_CORE];
-	put_random(FOLDER "large", all_overtake ? 1 : LARGE_BYTES);
+	put_random(FOLDER "large", LARGE_BYTES);
 	rig_put(site, FOLDER "small", "small");
 	rig_put(site, LEASES "new", LEASE("b", "1"));
 	rig_put(site, LEASES "new", LEASE("b", "2"));
@@ -276,24 +270,10 @@ static void expect_only_renewals_to_overtake(void)
 	rig_put(site, LEASES "renewed", LEASE("a", "3"));
 	connect_briefly();
 	assert_string_equal(rig_get(hub, LEASES "renewed"), LEASE("a", "3"));
-	all_overtake = false;
 	while (!HAS("small")) {
 		connect_briefly();
 		assert_in_range(carried, 0, LARGE_BYTES * 3 / 2);
 	}
-}
-
-static void test_only_renewals_of_heartbeats_overtake(void **state)
-{
-	(void)state;
-	expect_only_renewals_to_overtake();
-}
-
-static void test_a_receiver_ignores_other_changes_that_overtake(void **state)
-{
-	(void)state;
-	all_overtake = true;
-	expect_only_renewals_to_overtake();
 }
 
 static int count_in_sync(void)
@@ -384,23 +364,6 @@ static void test_both_sides_report_a_resync(void **state)
 	cut();
 }
 
-static void test_an_older_receiver_gets_small_batches(void **state)
-{
-	hides_segments = true;
-	test_a_backlog_shrinks_with_each_connection(state);
-}
-
-static void test_an_older_sender_is_asked_for_a_few_keys_at_a_time(void **state)
-{
-	(void)state;
-	hides_segments = true;
-	site->engine->config.batch_bytes_first = 8 * WINDOW_BYTES_DEFAULT;
-	fill(100, 8000);
-	connect_briefly();
-	connect_briefly();
-	expect_progress_in_each_connection(100);
-}
-
 static void test_the_cache_is_bounded_and_keeps_owners_apart(void **state)
 {
 	const size_t size = 20 * MIB;
@@ -442,16 +405,11 @@ int main(void)
 		IN_WINDOWS(test_a_large_object_resumes_although_it_changes),
 		IN_RESYNC(test_a_large_object_resumes_although_it_changes),
 		IN_WINDOWS(test_only_renewals_of_heartbeats_overtake),
-		IN_WINDOWS(test_a_receiver_ignores_other_changes_that_overtake),
 		CONNECTED(test_no_side_is_in_sync_during_segments),
 		CONNECTED(test_no_side_is_in_sync_between_the_windows_of_a_backlog),
 		CONNECTED(test_a_check_of_equal_states_leaves_both_sides_in_sync),
 		CONNECTED(test_a_check_ignores_heartbeats_that_wait),
 		IN_RESYNC(test_both_sides_report_a_resync),
-		IN_WINDOWS(test_an_older_receiver_gets_small_batches),
-		IN_RESYNC(test_an_older_receiver_gets_small_batches),
-		IN_WINDOWS(test_an_older_sender_is_asked_for_a_few_keys_at_a_time),
-		IN_RESYNC(test_an_older_sender_is_asked_for_a_few_keys_at_a_time),
 		cmocka_unit_test(test_the_cache_is_bounded_and_keeps_owners_apart),
 	};
 

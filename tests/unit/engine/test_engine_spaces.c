@@ -106,38 +106,6 @@ static void test_each_key_finds_its_own_stamper(void **state)
 	rig_free(&rig);
 }
 
-/* One engine may have all keys that no other has. */
-static void test_one_has_what_no_space_holds(void **state)
-{
-	struct store_stamp hook;
-	struct stamper *twin, *rest;
-	struct ledger_config config;
-	struct stampers *all;
-	struct engine_rig rig;
-
-	(void)state;
-	rig_new(&rig, 1, false);
-	config = rig.sites[0].config.ledger;
-	config.others = BYTES_LITERAL("/sites");
-	assert_int_equal(stampers_new(&all), ERR_OK);
-	hook = stampers_hook(all);
-	twin = stamper_at(&rig, "/sites/a");
-	assert_int_equal(stamper_new(&config, &rest), ERR_OK);
-	rest->has_identity = true;
-	assert_int_equal(stampers_add(all, rest), ERR_OK);
-	assert_int_equal(stampers_add(all, twin), ERR_OK);
-	assert_non_null(hook.in_scope(hook.context, BYTES_LITERAL("/registry/pods/x")));
-	assert_non_null(hook.in_scope(hook.context, BYTES_LITERAL("/sites/a/registry/pods/x")));
-	stampers_remove(all, twin);
-	assert_null(hook.in_scope(hook.context, BYTES_LITERAL("/sites/a/registry/pods/x")));
-	stampers_remove(all, rest);
-	assert_null(hook.in_scope(hook.context, BYTES_LITERAL("/registry/pods/x")));
-	stampers_free(all);
-	stamper_free(twin);
-	stamper_free(rest);
-	rig_free(&rig);
-}
-
 static void test_spaces_do_not_overlap(void **state)
 {
 	static const char *const pairs[][2] = {
@@ -872,7 +840,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_stopped_store_keeps_the_stamper),
 		cmocka_unit_test(test_each_key_finds_its_own_stamper),
-		cmocka_unit_test(test_one_has_what_no_space_holds),
 		cmocka_unit_test(test_spaces_do_not_overlap),
 		cmocka_unit_test(test_writes_come_to_the_other_side_under_its_own_name),
 		cmocka_unit_test(test_what_was_written_apart_is_merged_in_each_space),

@@ -74,7 +74,6 @@ static inline enum err enrol_rig_add(struct enrol_rig *rig, const char *name, st
 {
 	static const char *const addresses[] = {"hub.example.com:2390", "[2001:db8::1]:2390"};
 	struct enrol_invitation invitation = {.name = name,
-					      .profile = PROFILE_TWIN,
 					      .addresses = addresses,
 					      .address_count = 2,
 					      .valid_s = 24 * HOUR_S,

@@ -75,7 +75,7 @@ static void test_a_site_joins_with_a_token(void **state)
 	assert_int_equal(rig.calls, 1);
 	enrol_self_identity(self, &about);
 	assert_string_equal(about.name, "berlin");
-	assert_int_equal(about.profile, PROFILE_TWIN);
+	assert_false(about.is_shared);
 	assert_int_equal(about.hub_count, 2);
 	assert_string_equal(about.hubs[0], "hub.example.com:2390");
 	assert_string_equal(about.hubs[1], "[2001:db8::1]:2390");
@@ -124,14 +124,12 @@ static void test_all_of_it_is_there_after_a_restart(void **state)
 	enrol_rig_close(&rig);
 }
 
-static void test_twins_have_clusters_of_their_own_and_shared_sites_one(void **state)
+static void test_sites_have_clusters_of_their_own(void **state)
 {
-	struct enrol_site berlin, paris, rome, oslo;
-	struct enrol_invitation invitation = {
-		.name = "rome", .profile = PROFILE_SHARED, .valid_s = 60, .now_s = NOW_S};
+	struct enrol_site berlin, paris;
+	struct enrol_invitation invitation = {.name = "rome", .valid_s = 60, .now_s = NOW_S};
 	struct buffer text = BUFFER_INIT(ENROL_TOKEN_BYTES_MAX);
 	struct enrol_rig rig;
-	struct site cluster;
 	struct token token;
 
 	(void)state;
@@ -142,15 +140,9 @@ static void test_twins_have_clusters_of_their_own_and_shared_sites_one(void **st
 	assert_int_equal(enrol_hub_add(rig.hub, &invitation, &text, rig.problem), ERR_OK);
 	assert_int_equal(token_parse(buffer_bytes(&text), &token, rig.problem), ERR_OK);
 	assert_int_equal(token.address_count, 2);
-	invitation.name = "oslo";
-	assert_int_equal(enrol_hub_add(rig.hub, &invitation, &text, rig.problem), ERR_OK);
 	assert_true(enrol_rig_find(&rig, "berlin", &berlin) &&
 		    enrol_rig_find(&rig, "paris", &paris));
-	assert_true(enrol_rig_find(&rig, "rome", &rome) && enrol_rig_find(&rig, "oslo", &oslo));
 	assert_memory_not_equal(&berlin.cluster, &paris.cluster, SITE_BYTES);
-	assert_memory_equal(&rome.cluster, &oslo.cluster, SITE_BYTES);
-	cluster = enrol_hub_shared_cluster(rig.hub);
-	assert_memory_equal(&rome.cluster, &cluster, SITE_BYTES);
 	buffer_fini(&text);
 	enrol_rig_close(&rig);
 }
@@ -954,7 +946,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_site_joins_with_a_token),
 		cmocka_unit_test(test_all_of_it_is_there_after_a_restart),
-		cmocka_unit_test(test_twins_have_clusters_of_their_own_and_shared_sites_one),
+		cmocka_unit_test(test_sites_have_clusters_of_their_own),
 		cmocka_unit_test(test_a_token_is_for_one_key),
 		cmocka_unit_test(test_a_lost_answer_is_given_again),
 		cmocka_unit_test(test_an_expired_token_is_refused_with_both_times),

@@ -217,7 +217,7 @@ static void fill_list(struct site_list *list)
 
 		assert_non_null(site);
 		site->state = (enum enrol_state)(i % 3);
-		site->profile = i % 2 ? PROFILE_SHARED : PROFILE_TWIN;
+		site->is_shared = i % 2;
 		memset(&site->cluster, (int)i + 1, sizeof(site->cluster));
 		memset(site->verifier, (int)i + 101, sizeof(site->verifier));
 		site->added_s = NOW_S + (int64_t)i;
@@ -319,7 +319,7 @@ static void test_messages_come_back(void **state)
 				      .ca = {BYTES_LITERAL("one"), BYTES_LITERAL("two")},
 				      .ca_count = 2,
 				      .cluster = {{9}},
-				      .profile = PROFILE_SHARED,
+				      .is_shared = true,
 				      .issued_s = NOW_S},
 			    answer_back;
 	struct buffer bytes = BUFFER_INIT(ENROL_MESSAGE_BYTES_MAX);
@@ -340,7 +340,7 @@ static void test_messages_come_back(void **state)
 	assert_int_equal(answer_back.ca_count, 2);
 	assert_true(bytes_equal(answer_back.ca[1], answer.ca[1]));
 	assert_memory_equal(&answer_back.cluster, &answer.cluster, SITE_BYTES);
-	assert_int_equal(answer_back.profile, PROFILE_SHARED);
+	assert_true(answer_back.is_shared);
 	assert_int_equal(answer_back.issued_s, NOW_S);
 	buffer_fini(&bytes);
 }

@@ -84,7 +84,6 @@ static struct token token_for(int hub, const char *name, int64_t now_s, bool rep
 	const char *address = "hub.example.com:2390";
 	const struct enrol_invitation invitation = {.name = name,
 						    .replace = replace,
-						    .profile = PROFILE_TWIN,
 						    .addresses = &address,
 						    .address_count = 1,
 						    .valid_s = DAY,

@@ -77,7 +77,7 @@ static void test_each_part_of_an_identity_counts(void **state)
 		assert_int_equal(identity_load(folder, &identity, rig.problem), ERR_OK);
 		about = identity.about;
 		if (part == PROFILE) {
-			about.profile = PROFILE_SHARED;
+			about.is_shared = true;
 		} else if (part == CLUSTER) {
 			about.cluster.bytes[SITE_BYTES - 1] ^= 1;
 		} else if (part == HUB_ADDRESS) {

@@ -228,6 +228,7 @@ static void diverge(void)
 					  .facts.diverged = true,
 					  .connected = true,
 					  .head = 2,
+					  .comparison = {.is_known = true, .own = SURPLUS_DATA},
 					  .other = {.number = 1, .merges = true}};
 	core.state.member.history = (struct pair_history){0};
 	core.is_fatal = core.is_stopping = false;
@@ -275,8 +276,7 @@ static void test_only_a_complete_merge_makes_the_file_unnecessary(void **state)
 	struct election *election = &core.election;
 	bool *const obstacles[] = {
 		&election->connected,
-		&election->other.has_lineage,
-		&election->facts.peer_restored,
+		&election->comparison.is_known,
 		&election->comparison.own_needs_file,
 		&sender.is_sent,
 		&core.has_unrecorded,
@@ -306,7 +306,6 @@ static void test_a_member_without_surplus_waits_until_the_leader_knows_its_head(
 	(void)state;
 	failing_new_directory();
 	diverge();
-	core.election.other.has_lineage = core.election.comparison.is_known = true;
 	core.election.comparison.own = SURPLUS_NONE;
 	core.election.head = -1;
 	assert_false(demote());

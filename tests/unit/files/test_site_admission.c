@@ -435,11 +435,10 @@ static void test_revocations_contain_the_newest_removals(void **state)
 	enrol_hub_close(rig.hub);
 }
 
-/* A purge relies on the profile, because it must not delete the objects of shared sites. */
-static void test_a_revocation_restores_the_profile_until_the_site_is_forgotten(void **state)
+static void test_a_revocation_is_restored_until_the_site_is_forgotten(void **state)
 {
 	const struct enrol_invitation invitation = {
-		.name = "shop", .profile = PROFILE_SHARED, .valid_s = HOUR_S, .now_s = NOW_S};
+		.name = "shop", .valid_s = HOUR_S, .now_s = NOW_S};
 	struct buffer text = BUFFER_INIT(ENROL_TOKEN_BYTES_MAX), sealed;
 	struct enrol_site site;
 	struct token token;
@@ -460,7 +459,6 @@ static void test_a_revocation_restores_the_profile_until_the_site_is_forgotten(v
 	assert_int_equal(take_revocations(&sealed), ERR_OK);
 	assert_true(enrol_hub_find(rig.hub, "shop", &site));
 	assert_int_equal(site.state, SITE_REMOVED);
-	assert_int_equal(site.profile, PROFILE_SHARED);
 	buffer_fini(&text);
 	buffer_fini(&sealed);
 	enrol_hub_close(rig.hub);
@@ -510,7 +508,7 @@ int main(void)
 		failing_test(test_revocations_of_an_impossible_size_are_ignored),
 		failing_test(test_a_missing_removal_does_not_bring_an_outdated_one_along),
 		failing_test(test_revocations_contain_the_newest_removals),
-		failing_test(test_a_revocation_restores_the_profile_until_the_site_is_forgotten),
+		failing_test(test_a_revocation_is_restored_until_the_site_is_forgotten),
 		failing_test(test_a_rejoin_does_not_replace_a_later_token_that_is_only_on_disk),
 	};
 

@@ -45,7 +45,7 @@ static int site_setup(void **state)
 
 	(void)state;
 	assert_false(loop_new(&loop) || stampers_new(&stampers));
-	assert_int_equal(rules_builtin(PROFILE_TWIN, &rules), ERR_OK);
+	assert_int_equal(rules_builtin(&rules), ERR_OK);
 	rig.config.stamp = stampers_hook(stampers);
 	rig_open(&rig);
 	config.loop = loop;

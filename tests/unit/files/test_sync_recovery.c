@@ -185,7 +185,6 @@ static void test_a_hub_recovers_twins_but_not_shared_sites(void **state)
 		{"rome/clock/0/a", ERR_OK, ERR_OK},
 		{"/clock/0/a", ERR_OK, ERR_OK},
 		{"/peer/first-shared-one", ERR_DAMAGED, ERR_OK},
-		{"/peer/other-shared-one", ERR_DAMAGED, ERR_DAMAGED},
 	};
 
 	(void)state;

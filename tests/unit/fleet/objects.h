@@ -26,7 +26,7 @@ static inline int objects_setup(void **state)
 	(void)state;
 	log_configure(LOG_ERROR, true);
 	workspace_init(&work);
-	return rules_builtin(PROFILE_TWIN, &rules) != ERR_OK;
+	return rules_builtin(&rules) != ERR_OK;
 }
 
 static inline int objects_teardown(void **state)

@@ -40,7 +40,6 @@ static void a_site_reports_at_once_that_it_begins_or_ceases_to_hold_changes(void
 	list_init(&daemon.sites);
 	list_init(&daemon.missing);
 	list_init(&site.conns);
-	list_init(&site.histories);
 	list_append(&daemon.sites, &entry.node);
 	for (size_t i = 0; i < sizeof(ticks) / sizeof(*ticks); i++) {
 		site.counters.conflicts.held = ticks[i].held;

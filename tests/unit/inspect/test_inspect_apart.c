@@ -98,7 +98,7 @@ static void take(void)
 {
 	struct op op = {.kind = OP_APPLY, .in.apply.fn = take_all};
 
-	assert_int_equal(rules_builtin(PROFILE_TWIN, &boxes.rules), ERR_OK);
+	assert_int_equal(rules_builtin(&boxes.rules), ERR_OK);
 	boxes.reunion = (struct divergence_write){.stamp = stamper_hook(rig.sites[BERLIN].stamper),
 						  .rules = boxes.rules};
 	rig_do(&rig.sites[BERLIN], &op);

@@ -23,7 +23,7 @@ static int setup(void **state)
 	struct rig *rig = calloc(1, sizeof(*rig));
 	struct rules *rules;
 
-	assert_int_equal(rules_builtin(PROFILE_TWIN, &rules), ERR_OK);
+	assert_int_equal(rules_builtin(&rules), ERR_OK);
 	reunion = (struct divergence_write){.rules = rules};
 	rig_open(rig);
 	*state = rig;

@@ -136,24 +136,6 @@ static void test_redaction_removes_credentials_only(void **state)
 		text, "A=x@y HTTPS_PROXY=http://***@h:1 no_proxy=h\n--sync-proxy=**@h proxy=");
 }
 
-static void test_a_timeout_is_not_retried_with_the_legacy_name(void **state)
-{
-	(void)state;
-	proxy_for("hub:1");
-	route_explain(&route, GRPC_STATUS_UNAVAILABLE,
-		      "failed to connect to all addresses; last error: Socket closed", &failure);
-	assert_true(failure.may_need_legacy_name);
-	route_explain(&route, GRPC_STATUS_UNAVAILABLE,
-		      "failed to connect to all addresses; last error: Connection refused",
-		      &failure);
-	assert_true(failure.may_need_legacy_name);
-	route_explain(&route, GRPC_STATUS_UNAVAILABLE,
-		      "failed to connect to all addresses; last error: Handshake read failed",
-		      &failure);
-	assert_int_equal(failure.step, ROUTE_TLS);
-	assert_false(failure.may_need_legacy_name);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -166,8 +148,6 @@ int main(void)
 		cmocka_unit_test_setup(test_an_invalid_url_fails_without_showing_the_password,
 				       clear_settings),
 		cmocka_unit_test_setup(test_redaction_removes_credentials_only, clear_settings),
-		cmocka_unit_test_setup(test_a_timeout_is_not_retried_with_the_legacy_name,
-				       clear_settings),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -403,16 +403,15 @@ static void check_counted(struct bytes table, unsigned field, unsigned bytes_eac
 	buffer_fini(&all);
 }
 
-static void test_dots_and_claims_are_counted_over_all_entries(void **state)
+static void test_dots_are_counted_over_all_entries(void **state)
 {
 	(void)state;
 	check_counted(BYTES_LITERAL("\x5a\2\x10\1"), 9, 2);
-	check_counted(BYTES_LITERAL("\x6a\0"), 10, 1);
 }
 
-static void test_touches_and_claims_that_nobody_sends_are_malformed(void **state)
+static void test_touches_that_nobody_sends_are_malformed(void **state)
 {
-	/* One actor, `to` 5, an entry of key k and revision 5 with these touches or claims. */
+	/* One actor, `to` 5, an entry of key k and revision 5 with these touches. */
 	static const struct {
 		const char *touches;
 		size_t size;
@@ -449,39 +448,6 @@ static void test_touches_and_claims_that_nobody_sends_are_malformed(void **state
 	}
 }
 
-static void test_claims_count_like_dots(void **state)
-{
-	struct claim claim = {.id = 7};
-	uint64_t *ids = calloc(MESSAGE_TOUCHES_MAX + 1, sizeof(*ids));
-	struct entry entry = {.key = BYTES_LITERAL("key"), .revision = 1, .claims = ids};
-	struct buffer buffer = BUFFER_INIT(MESSAGE_BYTES_MAX);
-	struct message message = {.kind = MESSAGE_WINDOW};
-	struct arena arena;
-
-	(void)state;
-	assert_non_null(ids);
-	for (size_t i = 0; i <= MESSAGE_TOUCHES_MAX; i++)
-		ids[i] = 7;
-	message.as.window = (struct window){
-		.to = 1, .entries = &entry, .entry_count = 1, .claims = &claim, .claim_count = 1};
-	entry.claim_count = MESSAGE_TOUCHES_MAX + 1;
-	assert_int_equal(message_encode(&message, &buffer), ERR_REQUEST_TOO_LARGE);
-	message.kind = MESSAGE_SESSION_PAGE;
-	message.as.session_page = (struct session_page){.session = 1,
-							.entries = &entry,
-							.entry_count = 1,
-							.claims = &claim,
-							.claim_count = 1};
-	assert_int_equal(message_encode(&message, &buffer), ERR_REQUEST_TOO_LARGE);
-	entry.claim_count--;
-	encode(&message, &buffer);
-	arena_init(&arena, MESSAGE_ARENA_BYTES_MAX);
-	assert_int_equal(decode_exactly(buffer_bytes(&buffer), &arena), ERR_OK);
-	arena_fini(&arena);
-	free(ids);
-	buffer_fini(&buffer);
-}
-
 static void test_a_message_beyond_its_maximum_is_too_large(void **state)
 {
 	uint8_t *body = calloc(1, MESSAGE_BYTES_MAX + 1);
@@ -515,23 +481,6 @@ static void test_neighbouring_protocols_meet_and_others_say_whom_to_update(void 
 	assert_non_null(strstr(why, "peer supports 1 to 2. Upgrade the peer"));
 }
 
-static void test_a_part_of_the_keys_is_refused_by_whoever_does_not_know_it(void **state)
-{
-	const struct protocols before = {.newest = 1, .oldest = 1}, first = {.newest = 1};
-	char why[512] = "";
-
-	(void)state;
-	assert_true(protocols_meet(true, protocols_said(false), why, sizeof(why)));
-	assert_true(protocols_meet(false, protocols_said(true), why, sizeof(why)));
-	assert_true(protocols_meet(false, first, why, sizeof(why)));
-	assert_string_equal(why, "");
-	assert_int_equal(protocols_said(false).newest, first.newest); /* it takes no other */
-	assert_int_equal(protocols_common(before, protocols_said(true), why, sizeof(why)), 0);
-	assert_non_null(strstr(why, "Upgrade the server that runs kedge"));
-	assert_false(protocols_meet(true, first, why, sizeof(why)));
-	assert_non_null(strstr(why, "Upgrade kedge at the site, or replicate all"));
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -544,12 +493,10 @@ int main(void)
 		cmocka_unit_test(test_a_hello_of_more_groups_is_read_for_the_known_ones),
 		cmocka_unit_test(test_counts_beyond_their_limits_are_refused_on_both_sides),
 		cmocka_unit_test(test_the_largest_window_fits_into_its_bounds),
-		cmocka_unit_test(test_dots_and_claims_are_counted_over_all_entries),
-		cmocka_unit_test(test_touches_and_claims_that_nobody_sends_are_malformed),
-		cmocka_unit_test(test_claims_count_like_dots),
+		cmocka_unit_test(test_dots_are_counted_over_all_entries),
+		cmocka_unit_test(test_touches_that_nobody_sends_are_malformed),
 		cmocka_unit_test(test_a_message_beyond_its_maximum_is_too_large),
 		cmocka_unit_test(test_neighbouring_protocols_meet_and_others_say_whom_to_update),
-		cmocka_unit_test(test_a_part_of_the_keys_is_refused_by_whoever_does_not_know_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

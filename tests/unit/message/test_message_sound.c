@@ -10,22 +10,15 @@
 
 static void test_a_window_that_no_peer_may_rely_on_is_not_sound(void **state)
 {
-	uint64_t seven = 7;
 	struct dot dot = {.revision = 1};
-	struct claim claims[2] = {{.id = 7}, {.id = 8}};
 	struct entry entries[2] = {
 		{.key = BYTES_LITERAL("b"), .revision = 4, .touches = &dot, .touch_count = 1},
-		{.key = BYTES_LITERAL("a"), .revision = 5, .claims = &seven, .claim_count = 1}};
+		{.key = BYTES_LITERAL("a"), .revision = 5}};
 	struct message message = {.kind = MESSAGE_WINDOW};
 	struct window *window = &message.as.window;
 
 	(void)state;
-	*window = (struct window){.from = 3,
-				  .to = 5,
-				  .entries = entries,
-				  .entry_count = 2,
-				  .claims = claims,
-				  .claim_count = 2};
+	*window = (struct window){.from = 3, .to = 5, .entries = entries, .entry_count = 2};
 	assert_true(message_is_sound(&message));
 #define IS_UNSOUND_WITH(what, value, again)                                                        \
 	(what) = (value);                                                                          \
@@ -43,43 +36,14 @@ static void test_a_window_that_no_peer_may_rely_on_is_not_sound(void **state)
 	IS_UNSOUND_WITH(entries[0].value, BYTES_LITERAL("x"), BYTES_LITERAL(""));
 	IS_UNSOUND_WITH(dot.revision, 0, 1);
 	IS_UNSOUND_WITH(dot.revision, REV_MAIN_MAX + 1, 1);
-	IS_UNSOUND_WITH(seven, 9, 7);
-	IS_UNSOUND_WITH(claims[1].id, 7, 8);
 	assert_true(message_is_sound(&message));
 	message.kind = MESSAGE_SESSION_PAGE;
-	message.as.session_page = (struct session_page){.session = 1,
-							.entries = entries,
-							.entry_count = 2,
-							.claims = claims,
-							.claim_count = 2};
+	message.as.session_page =
+		(struct session_page){.session = 1, .entries = entries, .entry_count = 2};
 	assert_false(message_is_sound(&message));
 	entries[0].touch_count = 0;
 	assert_true(message_is_sound(&message));
-	IS_UNSOUND_WITH(seven, 9, 7);
-	IS_UNSOUND_WITH(claims[1].id, 7, 8);
 	IS_UNSOUND_WITH(entries[1].key.size, 0, 1);
-	assert_true(message_is_sound(&message));
-}
-
-static void test_a_piece_of_a_page_that_no_peer_may_rely_on_is_not_sound(void **state)
-{
-	struct entry entry = {.key = BYTES_LITERAL("a")};
-	struct message message = {.kind = MESSAGE_SESSION_PAGE};
-	struct session_page *page = &message.as.session_page;
-
-	(void)state;
-	*page = (struct session_page){.entries = &entry,
-				      .entry_count = 1,
-				      .piece = BYTES_LITERAL("piece"),
-				      .piece_from = 10,
-				      .whole_bytes = 15};
-	assert_true(message_is_sound(&message));
-	IS_UNSOUND_WITH(page->piece.size, 6, 5);
-	IS_UNSOUND_WITH(page->piece.size, 0, 5);
-	IS_UNSOUND_WITH(page->piece_from, 15, 10);
-	IS_UNSOUND_WITH(page->piece_from, UINT64_MAX, 10);
-	IS_UNSOUND_WITH(page->whole_bytes, PAGE_BYTES_MAX + 1, 15);
-	IS_UNSOUND_WITH(page->entry_count, 0, 1);
 	assert_true(message_is_sound(&message));
 }
 
@@ -105,13 +69,6 @@ static void test_other_messages_that_no_peer_may_rely_on_are_not_sound(void **st
 	assert_true(message_is_sound(&message));
 	IS_UNSOUND_WITH(keys[1], BYTES_LITERAL("a"), BYTES_LITERAL("b"));
 	IS_UNSOUND_WITH(keys[0], BYTES_LITERAL(""), BYTES_LITERAL("a"));
-	message.as.session_fetch.takes_pieces = true;
-	IS_UNSOUND_WITH(message.as.session_fetch.from, 1, 0); /* of which key? */
-	message.as.session_fetch.key_count = 1;
-	message.as.session_fetch.from = 1;
-	assert_true(message_is_sound(&message));
-	IS_UNSOUND_WITH(message.as.session_fetch.from, PAGE_BYTES_MAX, 1);
-	IS_UNSOUND_WITH(message.as.session_fetch.takes_pieces, false, true);
 	message = (struct message){.kind = MESSAGE_REFUSE};
 	assert_true(message_is_sound(&message));
 	IS_UNSOUND_WITH(message.as.refuse.text.size, MESSAGE_TEXT_BYTES_MAX + 1, 0);
@@ -132,7 +89,6 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_window_that_no_peer_may_rely_on_is_not_sound),
-		cmocka_unit_test(test_a_piece_of_a_page_that_no_peer_may_rely_on_is_not_sound),
 		cmocka_unit_test(test_other_messages_that_no_peer_may_rely_on_are_not_sound),
 	};
 

@@ -59,7 +59,7 @@ static int setup(void **state)
 
 	(void)state;
 	memset(&world, 0, sizeof(world));
-	assert_int_equal(rules_builtin(PROFILE_TWIN, &world.rules), ERR_OK);
+	assert_int_equal(rules_builtin(&world.rules), ERR_OK);
 	rig_open(&world.receiver);
 	rig_open(&world.sender);
 	rig_down(&world.sender);

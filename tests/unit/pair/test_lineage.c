@@ -331,7 +331,7 @@ static void assert_survives_storing(const struct member_record *member)
 
 	assert_int_equal(member_record_encode(member, &record), ERR_OK);
 	assert_int_equal(member_record_decode(buffer_bytes(&record), &read, &version), ERR_OK);
-	assert_int_equal(version, 1); /* the newest that release 0.3.0 opens */
+	assert_int_equal(version, 3); /* the newest that release 0.7.0 opens */
 	got = &read.history;
 	assert_true(got->cluster_id == stored->cluster_id && got->settled == stored->settled);
 	assert_true(got->noted_from == stored->noted_from && got->serial == stored->serial);

@@ -108,7 +108,6 @@ static void meet(struct election election[2], const struct member *first,
 		struct peer_state peer_state;
 
 		election_own_state(&election[i % 2], &peer_state);
-		peer_state.has_lineage = true;
 		election_received(&election[!(i % 2)], &peer_state);
 	}
 }
@@ -315,7 +314,7 @@ static void a_promotion_stands_but_an_image_of_it_yields(void **state)
 /* Without the confirmation, the follower itself might hold the vote. */
 static void a_used_epoch_is_passed_only_after_the_follower_confirms(void **state)
 {
-	struct peer_state peer_state = {.number = 1, .role = PAIR_FOLLOWER, .has_lineage = true};
+	struct peer_state peer_state = {.number = 1, .role = PAIR_FOLLOWER};
 	struct election_action action = {0};
 	struct election election;
 

@@ -11,11 +11,11 @@
 
 #define TEXT_BYTES_MAX (1 << 20)
 
-static struct rules *built_in(enum rules_profile profile)
+static struct rules *built_in(void)
 {
 	struct rules *rules = NULL;
 
-	assert_int_equal(rules_builtin(profile, &rules), ERR_OK);
+	assert_int_equal(rules_builtin(&rules), ERR_OK);
 	return rules;
 }
 
@@ -59,196 +59,6 @@ struct expected {
 	bool atomic;
 	enum rules_existence existence;
 	enum group group;
-};
-
-static const struct expected shared_keys[] = {
-	{.key = "masterleases/10.0.0.1", .flow = FLOW_NEVER},
-	{.key = "peerserverleases/apiserver-x", .flow = FLOW_NEVER},
-	{.key = "leases/kube-system/kube-scheduler", .flow = FLOW_NEVER},
-	{.key = "leases/kube-system/apiserver-abc", .flow = FLOW_NEVER},
-	{.key = "leases/payments/my-operator", .flow = FLOW_NEVER},
-	{.key = "leases/kube-node-lease/node-1", .flow = FLOW_UP, .winners = "spec=home"},
-	{.key = "leases/kube-node-leases/node-1", .flow = FLOW_NEVER},
-	{.key = "leasecandidates/kube-system/x", .flow = FLOW_NEVER},
-	{.key = "ranges/serviceips", .flow = FLOW_NEVER},
-	{.key = "ranges/servicenodeports", .flow = FLOW_NEVER},
-	{.key = "ipaddresses/10.0.0.1", .flow = FLOW_NEVER},
-	{.key = "servicecidrs/kubernetes", .flow = FLOW_NEVER},
-	{.key = "services/specs/default/kubernetes", .flow = FLOW_NEVER},
-	{.key = "services/endpoints/default/kubernetes", .flow = FLOW_NEVER},
-	{.key = "endpointslices/default/kubernetes", .flow = FLOW_NEVER},
-	{.key = "services/specs/default/kubernetes-dashboard",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=cloud status=home"},
-	{.key = "services/specs/other/kubernetes",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=cloud status=home"},
-	{.key = "apiregistration.k8s.io/apiservices/v1.apps", .flow = FLOW_NEVER},
-	{.key = "flowschemas/catch-all", .flow = FLOW_NEVER},
-	{.key = "prioritylevelconfigurations/exempt", .flow = FLOW_NEVER},
-	{.key = "storageversions/apps.deployments", .flow = FLOW_NEVER},
-	{.key = "storageversionmigrations/m", .flow = FLOW_NEVER},
-	{.key = "configmaps/kube-system/extension-apiserver-authentication", .flow = FLOW_NEVER},
-	{.key = "configmaps/payments/kube-root-ca.crt", .flow = FLOW_NEVER},
-	{.key = "configmaps/payments/kube-root-ca.crt2",
-	 .flow = FLOW_DOWN,
-	 .winners = "data=cloud"},
-	{.key = "configmaps/kube-public/cluster-info", .flow = FLOW_NEVER},
-	{.key = "configmaps/payments/cluster-info", .flow = FLOW_DOWN, .winners = "data=cloud"},
-	{.key = "configmaps/kube-system/kubeadm-config", .flow = FLOW_NEVER},
-	{.key = "configmaps/kube-system/kubelet-config-1.30", .flow = FLOW_NEVER},
-	{.key = "secrets/kube-system/bootstrap-token-abcdef", .flow = FLOW_NEVER},
-	{.key = "secrets/kube-system/k3s-serving", .flow = FLOW_NEVER},
-	{.key = "certificatesigningrequests/csr-1", .flow = FLOW_NEVER},
-	{.key = "podcertificaterequests/ns/p", .flow = FLOW_NEVER},
-	{.key = "namespaces/payments",
-	 .flow = FLOW_BOTH,
-	 .winners = "metadata.labels=cloud spec.finalizers=cloud",
-	 .guarded = true},
-	{.key = "configmaps/payments/app",
-	 .flow = FLOW_DOWN,
-	 .winners = "data=cloud binaryData=cloud metadata.labels=cloud"},
-	{.key = "secrets/payments/app", .flow = FLOW_DOWN, .winners = "data=cloud type=cloud"},
-	{.key = "serviceaccounts/payments/app",
-	 .flow = FLOW_DOWN,
-	 .winners = "secrets=cloud metadata.labels=cloud"},
-	{.key = "roles/payments/app", .flow = FLOW_DOWN, .winners = "rules=cloud", .atomic = true},
-	{.key = "clusterroles/admin", .flow = FLOW_DOWN, .winners = "rules=cloud", .atomic = true},
-	{.key = "rolebindings/payments/app",
-	 .flow = FLOW_DOWN,
-	 .winners = "subjects=cloud",
-	 .atomic = true},
-	{.key = "clusterrolebindings/system:kube-dns",
-	 .flow = FLOW_DOWN,
-	 .winners = "subjects=cloud",
-	 .atomic = true},
-	{.key = "validatingwebhookconfigurations/w", .flow = FLOW_NEVER, .atomic = true},
-	{.key = "mutatingwebhookconfigurations/w", .flow = FLOW_NEVER, .atomic = true},
-	{.key = "validatingadmissionpolicies/p", .flow = FLOW_NEVER, .atomic = true},
-	{.key = "validatingadmissionpolicybindings/p", .flow = FLOW_NEVER, .atomic = true},
-	{.key = "apiextensions.k8s.io/customresourcedefinitions/widgets.example.com",
-	 .flow = FLOW_DOWN,
-	 .winners = "spec=cloud status.conditions=site",
-	 .guarded = true},
-	{.key = "storageclasses/fast",
-	 .flow = FLOW_DOWN,
-	 .winners = "provisioner=cloud",
-	 .atomic = true},
-	{.key = "csidrivers/d", .flow = FLOW_DOWN, .winners = "spec=cloud", .atomic = true},
-	{.key = "ingressclasses/i", .flow = FLOW_DOWN, .winners = "spec=cloud", .atomic = true},
-	{.key = "priorityclasses/p", .flow = FLOW_DOWN, .winners = "value=cloud", .atomic = true},
-	{.key = "runtimeclasses/r", .flow = FLOW_DOWN, .winners = "handler=cloud", .atomic = true},
-	{.key = "deviceclasses/d", .flow = FLOW_DOWN, .winners = "spec=cloud", .atomic = true},
-	{.key = "volumeattributesclasses/v",
-	 .flow = FLOW_DOWN,
-	 .winners = "driverName=cloud",
-	 .atomic = true},
-	{.key = "limitranges/payments/l",
-	 .flow = FLOW_DOWN,
-	 .winners = "spec=cloud",
-	 .atomic = true},
-	{.key = "networkpolicies/payments/n",
-	 .flow = FLOW_DOWN,
-	 .winners = "spec=cloud",
-	 .atomic = true},
-	{.key = "ingress/payments/i", .flow = FLOW_BOTH, .winners = "spec=cloud status=home"},
-	{.key = "poddisruptionbudgets/payments/p",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=cloud status=home"},
-	{.key = "horizontalpodautoscalers/payments/h",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=cloud status=home"},
-	{.key = "deployments/payments/d",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=owner spec.replicas=home status=home"},
-	{.key = "statefulsets/payments/s",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=owner spec.replicas=home status=home"},
-	{.key = "daemonsets/payments/d", .flow = FLOW_BOTH, .winners = "spec=owner status=home"},
-	{.key = "jobs/payments/j", .flow = FLOW_BOTH, .winners = "spec=owner status=home"},
-	{.key = "cronjobs/payments/c", .flow = FLOW_BOTH, .winners = "spec=owner status=home"},
-	{.key = "replicasets/payments/r",
-	 .flow = FLOW_UP,
-	 .winners = "spec=home status=home",
-	 .atomic = true},
-	{.key = "controllers/payments/c",
-	 .flow = FLOW_UP,
-	 .winners = "spec=home status=home",
-	 .atomic = true},
-	{.key = "controllerrevisions/payments/c",
-	 .flow = FLOW_UP,
-	 .winners = "data=home",
-	 .atomic = true},
-	{.key = "pods/payments/p",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=home status=home status.conditions=home metadata.labels=lww "
-		    "metadata.annotations=lww"},
-	{.key = "services/endpoints/payments/s",
-	 .flow = FLOW_UP,
-	 .winners = "subsets=home",
-	 .atomic = true},
-	{.key = "endpointslices/payments/s",
-	 .flow = FLOW_UP,
-	 .winners = "endpoints=home",
-	 .atomic = true},
-	{.key = "minions/node-1",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec.taints=cloud spec.unschedulable=cloud spec=home status=home "
-		    "metadata.labels=home",
-	 .existence = EXISTENCE_UPDATE_WINS},
-	{.key = "csinodes/node-1", .flow = FLOW_UP, .winners = "spec=home"},
-	{.key = "csistoragecapacities/payments/c", .flow = FLOW_UP, .winners = "capacity=home"},
-	{.key = "resourceslices/r", .flow = FLOW_UP, .winners = "spec=home"},
-	{.key = "persistentvolumes/pv",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=home status=home",
-	 .atomic = true},
-	{.key = "persistentvolumeclaims/payments/pvc",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=home status=home",
-	 .atomic = true},
-	{.key = "volumeattachments/v", .flow = FLOW_BOTH, .winners = "spec=home", .atomic = true},
-	{.key = "resourceclaims/payments/r",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=home",
-	 .atomic = true},
-	{.key = "resourcequotas/payments/q",
-	 .flow = FLOW_DOWN,
-	 .winners = "spec=cloud status=site"},
-	{.key = "events/payments/e.1",
-	 .flow = FLOW_UP,
-	 .winners = "count=site",
-	 .group = GROUP_EVENTS},
-	{.key = "example.com/widgets/payments/w",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=cloud status=home metadata.labels=cloud other=cloud"},
-	{.key = "example.com/clusterwidgets/w",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=cloud status=home"},
-	{.key = "gadgets/payments/g", .flow = FLOW_BOTH, .winners = "template=lww", .atomic = true},
-	{.key = "podtemplates/payments/t",
-	 .flow = FLOW_DOWN,
-	 .winners = "template=cloud",
-	 .atomic = true},
-	{.key = "devicetaintrules/r", .flow = FLOW_BOTH, .winners = "spec=cloud status=home"},
-	{.key = "evictionrequests/payments/e",
-	 .flow = FLOW_BOTH,
-	 .winners = "spec=cloud status=home"},
-	{.key = "evictions/payments/e",
-	 .flow = FLOW_UP,
-	 .winners = "spec=home status=home",
-	 .atomic = true},
-	{.key = "podgroups/payments/g",
-	 .flow = FLOW_UP,
-	 .winners = "spec=home status=home",
-	 .atomic = true},
-	{.key = "compositepodgroups/payments/g",
-	 .flow = FLOW_UP,
-	 .winners = "spec=home status=home",
-	 .atomic = true},
-	{.key = "workloads/payments/w", .flow = FLOW_BOTH, .winners = "spec=owner", .atomic = true},
-	{.key = "resourcepoolstatusrequests/r", .flow = FLOW_NEVER},
-	{.key = "brandnew/x", .flow = FLOW_BOTH, .winners = "spec=lww", .atomic = true},
 };
 
 static const struct expected twin_keys[] = {
@@ -317,9 +127,9 @@ static void assert_winners(const struct rule *rule, const char *key, const char 
 	}
 }
 
-static void check_table(enum rules_profile profile, const struct expected *keys, size_t count)
+static void check_table(const struct expected *keys, size_t count)
 {
-	struct rules *rules = built_in(profile);
+	struct rules *rules = built_in();
 	struct rules_view view = {.rules = rules};
 
 	for (size_t i = 0; i < count; i++) {
@@ -343,36 +153,27 @@ static void check_table(enum rules_profile profile, const struct expected *keys,
 	rules_free(rules);
 }
 
-static void test_every_row_of_the_shared_table_decides_as_designed(void **state)
-{
-	(void)state;
-	check_table(PROFILE_SHARED, shared_keys, sizeof(shared_keys) / sizeof(*shared_keys));
-}
-
 static void test_every_row_of_the_twin_table_decides_as_designed(void **state)
 {
 	(void)state;
-	check_table(PROFILE_TWIN, twin_keys, sizeof(twin_keys) / sizeof(*twin_keys));
+	check_table(twin_keys, sizeof(twin_keys) / sizeof(*twin_keys));
 }
 
 /* Each row of the source is found by a key that is its own pattern. */
 static void test_no_row_is_hidden_by_another(void **state)
 {
+	struct rules *rules = built_in();
+
 	(void)state;
-	for (int profile = 0; profile < RULES_PROFILES; profile++) {
-		struct rules *rules = built_in((enum rules_profile)profile);
+	for (size_t i = 0; rules_row(rules, i); i++) {
+		const struct rule *row = rules_row(rules, i);
+		char key[160];
 
-		for (size_t i = 0; rules_row(rules, i); i++) {
-			const struct rule *row = rules_row(rules, i);
-			char key[160];
-
-			snprintf(key, sizeof key, "/registry/%.*s%s", (int)row->pattern.size,
-				 (const char *)row->pattern.data,
-				 row->component_count < 2 ? "/name" : "");
-			assert_ptr_equal(rules_find(rules, bytes_of_string(key)), row);
-		}
-		rules_free(rules);
+		snprintf(key, sizeof key, "/registry/%.*s%s", (int)row->pattern.size,
+			 (const char *)row->pattern.data, row->component_count < 2 ? "/name" : "");
+		assert_ptr_equal(rules_find(rules, bytes_of_string(key)), row);
 	}
+	rules_free(rules);
 }
 
 static void test_keys_that_are_no_objects_never_travel(void **state)
@@ -389,7 +190,7 @@ static void test_keys_that_are_no_objects_never_travel(void **state)
 					   "/sites/a/registry/pods/ns/p",
 					   "/bootstrap/abc",
 					   "registry/pods/ns/p"};
-	struct rules *rules = built_in(PROFILE_SHARED);
+	struct rules *rules = built_in();
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
@@ -414,7 +215,7 @@ static void assert_parts(const struct rules *rules, const char *key, const char 
 
 static void test_a_key_tells_resource_namespace_and_name(void **state)
 {
-	struct rules *rules = built_in(PROFILE_TWIN);
+	struct rules *rules = built_in();
 
 	(void)state;
 	assert_parts(rules, "/registry/pods/ns/p", "pods", "ns", "p");
@@ -469,10 +270,10 @@ static const struct rule *find_in(const struct rules *rules, const char *key)
 
 static void test_a_row_says_only_what_it_changes(void **state)
 {
-	struct rules *rules = parsed("profile: shared\n"
+	struct rules *rules = parsed("profile: twin\n"
 				     "rules:\n"
 				     "  - key: configmaps/payments\n"
-				     "    flow: both\n"
+				     "    flow: down\n"
 				     "    winners:\n"
 				     "      data: home\n"
 				     "      data[app.conf]: lww\n"
@@ -484,17 +285,17 @@ static void test_a_row_says_only_what_it_changes(void **state)
 	const struct rule *rule = find_in(rules, "/registry/configmaps/payments/app");
 
 	(void)state;
-	assert_int_equal(rule->flow, FLOW_BOTH);
+	assert_int_equal(rule->flow, FLOW_DOWN);
 	assert_int_equal(rule->line, 3);
 	assert_winners(rule, "app",
-		       "data=home data[app.conf]=lww data[x]=home metadata.labels=cloud");
+		       "data=home data[app.conf]=lww data[x]=home metadata.labels=creator");
 	/* What is more than the namespace still counts before it. */
 	assert_int_equal(find_in(rules, "/registry/configmaps/payments/kube-root-ca.crt")->flow,
 			 FLOW_NEVER);
-	assert_int_equal(find_in(rules, "/registry/configmaps/other/app")->flow, FLOW_DOWN);
+	assert_int_equal(find_in(rules, "/registry/configmaps/other/app")->flow, FLOW_BOTH);
 	rule = find_in(rules, "/registry/secrets/payments/s");
 	assert_int_equal(rule->except_type_count, 0);
-	assert_int_equal(rule->flow, FLOW_DOWN);
+	assert_int_equal(rule->flow, FLOW_BOTH);
 	/* A star begins anew. */
 	rule = find_in(rules, "/registry/deployments/a/b");
 	assert_int_equal(rule->column_count, 1);
@@ -514,7 +315,7 @@ static void test_the_order_of_rows_in_a_file_does_not_count(void **state)
 	for (int i = 0; i < 2; i++) {
 		struct rules *rules;
 
-		snprintf(text, sizeof text, "profile: shared\nrules:\n%s%s", i ? wide : near,
+		snprintf(text, sizeof text, "profile: twin\nrules:\n%s%s", i ? wide : near,
 			 i ? near : wide);
 		rules = parsed(text);
 		assert_winners(find_in(rules, "/registry/configmaps/payments/a"), "a", "data=home");
@@ -526,18 +327,19 @@ static void test_the_order_of_rows_in_a_file_does_not_count(void **state)
 
 static void test_a_namespace_may_have_a_flow_of_its_own(void **state)
 {
-	struct rules *rules = parsed("profile: shared\n"
+	struct rules *rules = parsed("profile: twin\n"
 				     "namespaces:\n"
 				     "  - {namespace: payments, flow: both}\n"
 				     "  - {namespace: \"team-*\", flow: never}\n"
-				     "  - {namespace: team-a, flow: down}\n");
+				     "  - {namespace: team-a, flow: down}\n"
+				     "rules: [{key: configmaps, flow: down}]\n");
 	static const struct {
 		const char *key;
 		enum rules_flow flow;
 	} cases[] = {
 		{"/registry/configmaps/payments/a", FLOW_BOTH},
 		{"/registry/configmaps/payments/kube-root-ca.crt", FLOW_NEVER},
-		{"/registry/replicasets/payments/a", FLOW_UP},
+		{"/registry/events/payments/a", FLOW_UP},
 		{"/registry/configmaps/other/a", FLOW_DOWN},
 		{"/registry/deployments/team-b/a", FLOW_NEVER},
 		{"/registry/replicasets/team-b/a", FLOW_NEVER},
@@ -672,14 +474,14 @@ static void test_equal_tables_hash_equal_however_they_are_written(void **state)
 	assert_true(same_hash("", "rules:\n- {key: configmaps, flow: both}\n"));
 	assert_true(same_hash("", "rules:\n- {key: a/b/c, winners: {spec.replicas: creator}}\n"));
 	assert_true(same_hash("", "rules:\n- {key: example.com/widgets/ns}\n"));
-	assert_true(same_hash("profile: shared\nrules:\n- {key: secrets, except-types: [a, b]}\n",
-			      "profile: shared\nrules:\n- {key: secrets, except-types: [b, a]}\n"));
+	assert_true(same_hash("profile: twin\nrules:\n- {key: secrets, except-types: [a, b]}\n",
+			      "profile: twin\nrules:\n- {key: secrets, except-types: [b, a]}\n"));
 	assert_true(same_hash("namespaces:\n- {namespace: a}\n- {namespace: b}\n",
 			      "namespaces:\n- {namespace: b}\n- {namespace: a}\n"));
 	/* What never travels has no winners. */
 	assert_true(same_hash("", "rules:\n- {key: ranges, winners: {spec: cloud}}\n"));
 	/* As people type them. */
-	assert_true(same_hash("profile: shared\n", "\xef\xbb\xbfprofile: Shared\r\n"));
+	assert_true(same_hash("profile: twin\n", "\xef\xbb\xbfprofile: Twin\r\n"));
 	assert_true(same_hash("rules:\n- {key: configmaps, atomic: true, flow: both}\n",
 			      "rules:\n- {key: configmaps, atomic: Yes, flow: BOTH}\n"));
 	assert_true(same_hash("namespaces:\n- {namespace: a, home: berlin, owner: cloud}\n",
@@ -688,10 +490,22 @@ static void test_equal_tables_hash_equal_however_they_are_written(void **state)
 			      "rules:\n- &up {key: a, flow: up}\n- {<<: *up, key: b}\n"));
 }
 
+static void test_a_file_for_the_profile_shared_has_no_effect(void **state)
+{
+	char problem[RULES_PROBLEM_BYTES];
+	struct rules *rules;
+
+	(void)state;
+	assert_true(same_hash("", "profile: shared\nrules: [{key: pods, flow: never}]\n"));
+	assert_int_equal(rules_parse(BYTES_LITERAL("profile: shared\ngates: {hub-manages: [a]}\n"),
+				     &rules, problem),
+			 ERR_MALFORMED);
+	assert_non_null(strstr(problem, "hub-manages needs `profile: twin`"));
+}
+
 static void test_tables_that_decide_otherwise_hash_otherwise(void **state)
 {
 	(void)state;
-	assert_false(same_hash("profile: twin\n", "profile: shared\n"));
 	assert_false(same_hash("", "registry: /k8s\n"));
 	assert_false(same_hash("", "rules:\n- {key: configmaps, flow: down}\n"));
 	assert_false(same_hash("", "rules:\n- {key: configmaps, winners: {data: cloud}}\n"));
@@ -734,7 +548,7 @@ static void assert_explained(const struct rules *rules, const char *key, const c
 
 static void test_a_key_is_explained(void **state)
 {
-	struct rules *rules = parsed("profile: shared\n"
+	struct rules *rules = parsed("profile: twin\n"
 				     "namespaces:\n"
 				     "  - {namespace: payments, flow: both, owner: berlin}\n"
 				     "rules:\n"
@@ -744,11 +558,11 @@ static void test_a_key_is_explained(void **state)
 	assert_explained(
 		rules, "/registry/configmaps/payments/app",
 		(const char *const[]){"key        /registry/configmaps/payments/app\n",
-				      "rule       configmaps (built in, profile shared)\n",
+				      "rule       * (built in, profile twin)\n",
 				      "namespace  payments, flow both, owner berlin (line 3 of the",
 				      "flow       both:", "existence  delete-wins",
-				      "winner     * = cloud: the cloud, then the home site\n",
-				      "reason     Entries are merged", NULL});
+				      "winner     * = creator: the side that created the object\n",
+				      "reason     ", NULL});
 	assert_explained(rules, "/registry/widgets/a\n",
 			 (const char *const[]){"key        /registry/widgets/a\\n\n",
 					       "rule       widgets (line 5 of the rule file)\n",
@@ -762,7 +576,6 @@ static void test_a_key_is_explained(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_every_row_of_the_shared_table_decides_as_designed),
 		cmocka_unit_test(test_every_row_of_the_twin_table_decides_as_designed),
 		cmocka_unit_test(test_no_row_is_hidden_by_another),
 		cmocka_unit_test(test_keys_that_are_no_objects_never_travel),
@@ -775,6 +588,7 @@ int main(void)
 		cmocka_unit_test(test_what_is_wrong_is_named_with_its_line_and_mend),
 		cmocka_unit_test(test_files_have_a_largest_size),
 		cmocka_unit_test(test_equal_tables_hash_equal_however_they_are_written),
+		cmocka_unit_test(test_a_file_for_the_profile_shared_has_no_effect),
 		cmocka_unit_test(test_tables_that_decide_otherwise_hash_otherwise),
 		cmocka_unit_test(test_a_key_is_explained),
 	};

@@ -80,7 +80,6 @@ static void test_a_row_holds_by_each_name_of_its_kind(void **state)
 			size = strcspn(at, " ");
 			snprintf(name, sizeof(name), "%.*s", (int)size, at);
 			assert_true(keeps("twin", name, key));
-			assert_true(keeps("shared", name, key));
 			name[0] = (char)(name[0] & ~0x20);
 			assert_true(keeps("twin", name, key));
 			snprintf(name, sizeof(name), "%.*s.%.*s", (int)size, at,
@@ -90,7 +89,6 @@ static void test_a_row_holds_by_each_name_of_its_kind(void **state)
 				 (int)strcspn(kind->groups, " "), kind->groups,
 				 kind->groups[0] ? "/" : "", (int)size, at);
 			assert_true(keeps("twin", name, key));
-			assert_true(keeps("shared", name, key));
 		}
 		assert_true(keeps("twin", kind->stored, key));
 	}
@@ -114,8 +112,6 @@ static void test_names_mean_no_more_than_they_say(void **state)
 		{"twin", "services/specs/shop", "services/specs/shop/web", true},
 		{"twin", "services", "services/specs/shop/web", true},
 		{"twin", "services", "services/endpoints/shop/web", true},
-		{"shared", "services", "services/specs/shop/web", true},
-		{"shared", "services", "services/endpoints/shop/web", false},
 	};
 
 	(void)state;
@@ -153,10 +149,7 @@ static void test_what_may_match_nothing_is_questioned(void **state)
 		{"rules:\n- {key: cm, winners: {\"immutable[a]\": site}}\n",
 		 ": immutable is not merged"},
 		{"namespaces:\n- {namespace: team_a, flow: up}\n", "team_a is not a valid"},
-		{"profile: shared\nnamespaces:\n- {namespace: shop, owner: berlin}\n",
-		 "berlin has no effect"},
-		{"profile: shared\nnamespaces:\n- {namespace: shop, home: berlin}\n",
-		 "berlin has no effect"},
+		{"profile: shared\n", "the rule file has no effect"},
 		{"namespaces:\n- {namespace: shop, owner: berlin}\n", NULL},
 		{"gates:\n  others-may-write: [{kinds: [secrest]}]\n", "did you mean secrets?"},
 		{"gates:\n  others-may-write: [{namespaces: [a.b]}]\n", "a.b is not a valid"},
@@ -243,7 +236,7 @@ static void test_a_misspelled_never_respects_exceptions_and_keeps_the_hash(void 
 	assert_int_equal(rules_find(rules, BYTES_LITERAL("/registry/cronjobs/b/x"))->flow,
 			 FLOW_DOWN);
 	assert_int_equal(rules_hash(rules, hash), ERR_OK);
-	/* Release 0.4.0 prints this hash.  After a downgrade, it must find another stored one. */
+	/* Every release prints this hash, and peers compare it. */
 	assert_string_equal(slice_hex(hash, sizeof(hash), text),
 			    "895b94697a463b95823913211c3899fe");
 	assert_int_equal(rules_local_hash(rules, local), ERR_OK);

@@ -18,30 +18,19 @@ struct scene {
 	struct small small;
 	struct rules *rules;
 	struct rules_site sites[SITES];
-	struct rules_place namespaces[1];
-	struct rules_place nodes[2];
 	struct rules_view view;
 	struct rules_subject subject;
 };
 
 static int scene_open(void **state)
 {
-	static const char *const names[] = {"hub", "berlin", "paris"};
 	struct scene *scene = calloc(1, sizeof(*scene));
 
 	arena_init(&scene->small.arena, ARENA_BYTES);
 	for (unsigned site = 0; site < SITES; site++)
-		scene->sites[site] = (struct rules_site){
-			actor_of(site).site, bytes_of_string(names[site]), site == CLOUD};
-	scene->namespaces[0] = (struct rules_place){BYTES_LITERAL("homed"), actor_of(PARIS).site};
-	scene->nodes[0] = (struct rules_place){BYTES_LITERAL("node-b"), actor_of(BERLIN).site};
-	scene->nodes[1] = (struct rules_place){BYTES_LITERAL("node-p"), actor_of(PARIS).site};
-	scene->view = (struct rules_view){.sites = scene->sites,
-					  .site_count = SITES,
-					  .namespaces = scene->namespaces,
-					  .namespace_count = 1,
-					  .nodes = scene->nodes,
-					  .node_count = 2};
+		scene->sites[site] = (struct rules_site){actor_of(site).site, site == CLOUD};
+	scene->view = (struct rules_view){
+		.sites = scene->sites, .site_count = SITES, .twin = BYTES_LITERAL("rome")};
 	*state = scene;
 	return 0;
 }
@@ -125,8 +114,9 @@ static const char *contest(struct scene *scene, unsigned creator, const char *co
 	return "nobody";
 }
 
-#define SHARED "profile: shared\n"
 #define TWIN "profile: twin\n"
+#define WINNER(name) "rules: [{key: configmaps, winners: {data: " name "}}]\n"
+#define MAP "/registry/configmaps/any/a"
 
 static void test_each_winner_wins_as_its_name_says(void **state)
 {
@@ -137,40 +127,28 @@ static void test_each_winner_wins_as_its_name_says(void **state)
 		unsigned creator;
 		const char *winner;
 	} cases[] = {
-		/* Paris wrote last, and is the home of the namespace homed. */
-		{SHARED, "/registry/configmaps/any/a", "data", BERLIN, "hub"},
-		{SHARED, "/registry/brandnew/any/a", "spec", BERLIN, "paris"},
-		{SHARED, "/registry/deployments/any/a", "spec", BERLIN, "hub"},
-		{SHARED, "/registry/deployments/homed/a", "spec", BERLIN, "paris"},
-		{SHARED, "/registry/deployments/any/a", "status", BERLIN, "paris"},
-		{SHARED, "/registry/example.com/widgets/homed/a", "spec", BERLIN, "hub"},
-		{SHARED, "/registry/resourcequotas/homed/a", "status", CLOUD, "paris"},
-		{SHARED, "/registry/csinodes/node-b", "spec", CLOUD, "berlin"},
-		{SHARED, "/registry/csinodes/node-p", "spec", CLOUD, "paris"},
-		{SHARED, "/registry/leases/kube-node-lease/node-b", "spec", CLOUD, "berlin"},
-		{SHARED, "/registry/csinodes/unknown", "spec", CLOUD, "paris"},
-		{TWIN, "/registry/configmaps/any/a", "data", BERLIN, "berlin"},
-		{TWIN, "/registry/configmaps/any/a", "data", CLOUD, "hub"},
-		{TWIN, "/registry/configmaps/homed/a", "data", CLOUD, "paris"},
+		/* Berlin and Paris are two machines of the site, and Paris wrote last. */
+		{TWIN, MAP, "data", BERLIN, "berlin"},
+		{TWIN, MAP, "data", CLOUD, "hub"},
 		{TWIN, "/registry/deployments/any/a", "status", CLOUD, "paris"},
-		{TWIN, "/registry/namespaces/homed", "spec", CLOUD, "paris"},
-		/* The file goes before what sites say of homes. */
-		{TWIN "namespaces: [{namespace: homed, home: berlin}]\n",
-		 "/registry/configmaps/homed/a", "data", CLOUD, "berlin"},
-		{TWIN "namespaces: [{namespace: any, owner: cloud}]\n",
-		 "/registry/configmaps/any/a", "data", BERLIN, "hub"},
-		{TWIN "namespaces: [{namespace: any, owner: site}]\n", "/registry/configmaps/any/a",
-		 "data", CLOUD, "paris"},
-		{TWIN "namespaces: [{namespace: any, owner: berlin}]\n",
-		 "/registry/configmaps/any/a", "data", CLOUD, "berlin"},
-		{TWIN "namespaces: [{namespace: any, owner: lww}]\n", "/registry/configmaps/any/a",
-		 "data", CLOUD, "paris"},
-		/* A site that nobody knows owns nothing. */
-		{TWIN "namespaces: [{namespace: any, owner: rome, home: rome}]\n",
-		 "/registry/configmaps/any/a", "data", CLOUD, "hub"},
-		/* What is observed has no owner. */
-		{SHARED "namespaces: [{namespace: homed, owner: cloud}]\n",
-		 "/registry/deployments/homed/a", "status", CLOUD, "paris"},
+		{WINNER("cloud"), MAP, "data", BERLIN, "hub"},
+		{WINNER("owner"), MAP, "data", BERLIN, "hub"},
+		{WINNER("site"), MAP, "data", CLOUD, "paris"},
+		{WINNER("home"), MAP, "data", CLOUD, "paris"},
+		{WINNER("lww"), MAP, "data", BERLIN, "paris"},
+		{"namespaces: [{namespace: any, owner: cloud}]\n", MAP, "data", BERLIN, "hub"},
+		{"namespaces: [{namespace: any, owner: site}]\n", MAP, "data", CLOUD, "paris"},
+		{"namespaces: [{namespace: any, owner: lww}]\n", MAP, "data", CLOUD, "paris"},
+		/* `home: SITE` acts as `owner: SITE`, so it overrides the winner `cloud` too. */
+		{WINNER("cloud") "namespaces: [{namespace: any, home: rome}]\n", MAP, "data", CLOUD,
+		 "paris"},
+		{WINNER("cloud") "namespaces: [{namespace: any, home: oslo}]\n", MAP, "data", CLOUD,
+		 "hub"},
+		/* No owner overrides the winners `site` and `home`. */
+		{WINNER("home") "namespaces: [{namespace: any, owner: cloud}]\n", MAP, "data",
+		 CLOUD, "paris"},
+		{"namespaces: [{namespace: any, owner: cloud}]\n", "/registry/deployments/any/a",
+		 "status", CLOUD, "paris"},
 	};
 	struct scene *scene = *state;
 
@@ -198,7 +176,6 @@ static void test_a_twins_site_is_known_by_its_name(void **state)
 	};
 	struct scene *scene = *state;
 
-	scene->view.twin = BYTES_LITERAL("rome");
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
 		char yaml[128];
 
@@ -217,7 +194,7 @@ static void test_an_object_may_name_its_own_owner(void **state)
 		const char *shown;
 	} cases[] = {
 		{OWNED_BY("cloud"), "\"spec\":1"}, {OWNED_BY("berlin"), "\"spec\":2"},
-		{OWNED_BY("paris"), "\"spec\":3"}, {OWNED_BY("lww"), "\"spec\":3"},
+		{OWNED_BY("rome"), "\"spec\":3"},  {OWNED_BY("lww"), "\"spec\":3"},
 		{OWNED_BY("site"), "\"spec\":3"},  {OWNED_BY("nobody"), "\"spec\":2"},
 		{OWNED_BY(""), "\"spec\":2"},
 	};
@@ -260,44 +237,6 @@ static void test_a_write_that_changes_the_owner_is_shown_as_written(void **state
 	assert_has(shown(scene), "\"spec\":2");
 }
 
-#define POD(node, more)                                                                            \
-	"{\"apiVersion\":\"v1\",\"kind\":\"Pod\",\"metadata\":{\"uid\":\"u\"},\"spec\":{"          \
-	"\"containers\":[]" node "}" more "}\n"
-#define ON(node) ",\"nodeName\":\"" node "\""
-
-static void test_a_pod_is_at_home_where_it_is_bound(void **state)
-{
-	struct scene *scene = *state;
-	struct site home;
-	bool known;
-
-	look_at(scene, SHARED, "/registry/pods/any/p");
-	put(&scene->small, CLOUD, 1, POD("", ""));
-	meet(scene);
-	assert_int_equal(rules_home(&scene->subject, &scene->small.states[0], &scene->small.arena,
-				    &known, &home),
-			 ERR_OK);
-	assert_false(known);
-	/* Two schedulers bind it; Paris' own goes before the cloud's, though that came first. */
-	put(&scene->small, CLOUD, 2, POD(ON("node-b"), ""));
-	put(&scene->small, PARIS, 3, POD(ON("node-p"), ""));
-	meet(scene);
-	assert_has(shown(scene), ON("node-p"));
-	assert_int_equal(rules_home(&scene->subject, &scene->small.states[0], &scene->small.arena,
-				    &known, &home),
-			 ERR_OK);
-	assert_true(known);
-	assert_memory_equal(home.bytes, actor_of(PARIS).site.bytes, SITE_BYTES);
-	/* Its status is its home's. */
-	put(&scene->small, PARIS, 4, POD(ON("node-p"), ",\"status\":{\"phase\":\"p\"}"));
-	meet(scene);
-	put(&scene->small, PARIS, 5, POD(ON("node-p"), ",\"status\":{\"phase\":\"q\"}"));
-	put(&scene->small, BERLIN, 6, POD(ON("node-p"), ",\"status\":{\"phase\":\"r\"}"));
-	put(&scene->small, CLOUD, 7, POD(ON("node-p"), ",\"status\":{\"phase\":\"s\"}"));
-	meet(scene);
-	assert_has(shown(scene), "\"phase\":\"q\"");
-}
-
 #define TWICE(uid, born, rest)                                                                     \
 	"{\"apiVersion\":\"v1\",\"kind\":\"W\",\"metadata\":{\"creationTimestamp\":\"" born        \
 	"\",\"uid\":\"" uid "\"}" rest "}\n"
@@ -322,13 +261,8 @@ static void test_of_two_objects_with_one_name_the_right_one_stays(void **state)
 	assert_has(elect(scene, TWIN "namespaces: [{namespace: any, owner: cloud}]\n",
 			 "/registry/configmaps/any/a"),
 		   "\"hub\"");
-	assert_has(elect(scene, TWIN "namespaces: [{namespace: any, owner: berlin}]\n",
-			 "/registry/configmaps/any/a"),
-		   "\"berlin\"");
-	assert_has(elect(scene, SHARED, "/registry/configmaps/homed/a"), "\"hub\"");
-	assert_has(elect(scene, SHARED, "/registry/csinodes/node-b"), "\"berlin\"");
-	assert_has(elect(scene, SHARED, "/registry/replicasets/homed/a"), "\"paris\"");
-	assert_has(elect(scene, SHARED "rules: [{key: configmaps, identity: lww}]\n",
+	assert_has(elect(scene, "rules: [{key: configmaps, identity: cloud}]\n", MAP), "\"hub\"");
+	assert_has(elect(scene, "rules: [{key: configmaps, identity: lww}]\n",
 			 "/registry/configmaps/any/a"),
 		   "\"paris\"");
 }
@@ -338,13 +272,13 @@ static void test_changed_rules_show_the_same_state_otherwise_and_back(void **sta
 	struct scene *scene = *state;
 	struct state before[SITES];
 
-	look_at(scene, SHARED, "/registry/configmaps/any/a");
+	look_at(scene, WINNER("cloud"), "/registry/configmaps/any/a");
 	assert_string_equal(contest(scene, BERLIN, "data"), "hub");
 	memcpy(before, scene->small.states, sizeof before);
 	look_at(scene, TWIN, "/registry/configmaps/any/a");
 	memcpy(scene->small.states, before, sizeof before);
 	assert_has(shown(scene), "\"data\":\"b\"");
-	look_at(scene, SHARED, "/registry/configmaps/any/a");
+	look_at(scene, WINNER("cloud"), "/registry/configmaps/any/a");
 	memcpy(scene->small.states, before, sizeof before);
 	assert_has(shown(scene), "\"data\":\"h\"");
 }
@@ -374,7 +308,10 @@ static void test_secrets_of_one_cluster_do_not_travel(void **state)
 {
 	struct scene *scene = *state;
 
-	look_at(scene, SHARED, "/registry/secrets/any/s");
+	look_at(scene,
+		"rules:\n- key: secrets\n  flow: down\n  except-types: "
+		"[kubernetes.io/service-account-token, bootstrap.kubernetes.io/token]\n",
+		"/registry/secrets/any/s");
 	assert_int_equal(rules_flow(&scene->subject, NULL), FLOW_DOWN);
 	assert_int_equal(flow_of(scene, BYTES_LITERAL(SECRET("Opaque"))), FLOW_DOWN);
 	assert_int_equal(
@@ -495,7 +432,6 @@ int main(void)
 		SCENE(test_a_twins_site_is_known_by_its_name),
 		SCENE(test_an_object_may_name_its_own_owner),
 		SCENE(test_a_write_that_changes_the_owner_is_shown_as_written),
-		SCENE(test_a_pod_is_at_home_where_it_is_bound),
 		SCENE(test_of_two_objects_with_one_name_the_right_one_stays),
 		SCENE(test_changed_rules_show_the_same_state_otherwise_and_back),
 		SCENE(test_secrets_of_one_cluster_do_not_travel),

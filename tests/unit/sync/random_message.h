@@ -149,6 +149,7 @@ static inline void random_hello(struct arena *arena, struct hello *hello)
 	hello->has_local_rules = random_below(2);
 	hello->held_digest = random_number(64);
 	hello->checks_receipts = random_below(2);
+	hello->release = random_run(arena, 0, 20);
 	hello->run = random_number(64);
 	hello->run_before = random_number(64);
 	hello->cloud_count = random_below(3);
@@ -163,25 +164,6 @@ static inline int random_entry_order(const void *a, const void *b)
 	int64_t right = ((const struct entry *)b)->revision;
 
 	return left < right ? -1 : left > right;
-}
-
-static inline void random_claims(struct arena *arena, struct claim **ret_claims, size_t *ret_count)
-{
-	*ret_count = random_below(4);
-	*ret_claims = random_room(arena, *ret_count, sizeof(**ret_claims));
-	for (size_t i = 0; i < *ret_count; i++) {
-		(*ret_claims)[i].id = random_next();
-		random_vector(&(*ret_claims)[i].vector);
-	}
-}
-
-static inline void random_claimed(struct arena *arena, struct entry *entry,
-				  const struct claim *claims, size_t count)
-{
-	entry->claim_count = count ? random_below(4) : 0;
-	entry->claims = random_room(arena, entry->claim_count, sizeof(*entry->claims));
-	for (size_t i = 0; i < entry->claim_count; i++)
-		entry->claims[i] = claims[random_below((unsigned)count)].id;
 }
 
 static inline void random_window(struct arena *arena, struct window *window)
@@ -206,9 +188,6 @@ static inline void random_window(struct arena *arena, struct window *window)
 		window->entries[i] = random_entry(arena, true);
 		window->entries[i].revision += !window->entries[i].revision;
 	}
-	random_claims(arena, &window->claims, &window->claim_count);
-	for (size_t i = 0; i < window->entry_count; i++)
-		random_claimed(arena, &window->entries[i], window->claims, window->claim_count);
 	if (!window->entry_count)
 		return;
 	qsort(window->entries, window->entry_count, sizeof(*window->entries), random_entry_order);
@@ -238,8 +217,6 @@ static inline void random_fetch(struct arena *arena, struct session_fetch *fetch
 	fetch->takes_private = random_below(2);
 	fetch->defers_large = random_below(2);
 	fetch->takes_mismatches = random_below(2);
-	if (fetch->takes_pieces && kept == 1)
-		fetch->from = random_below(PAGE_BYTES_MAX);
 }
 
 static inline void random_page(struct arena *arena, struct session_page *page)
@@ -249,20 +226,11 @@ static inline void random_page(struct arena *arena, struct session_page *page)
 	page->entries = random_room(arena, page->entry_count, sizeof(*page->entries));
 	for (size_t i = 0; i < page->entry_count; i++)
 		page->entries[i] = random_entry(arena, false);
-	random_claims(arena, &page->claims, &page->claim_count);
 	for (size_t i = 0; i < page->entry_count; i++) {
 		struct entry *entry = &page->entries[i];
 
-		random_claimed(arena, entry, page->claims, page->claim_count);
-		entry->is_private =
-			!entry->live && !entry->meta.size && !entry->claim_count && random_below(2);
+		entry->is_private = !entry->live && !entry->meta.size && random_below(2);
 	}
-	if (page->entry_count != 1 || random_below(2))
-		return;
-	page->piece = random_run(arena, 1, 90);
-	page->piece_from = random_number(20);
-	page->whole_bytes = page->piece_from + page->piece.size + random_number(20);
-	page->whole_digest = random_next();
 }
 
 static inline void random_opened(struct session_opened *opened)
@@ -460,15 +428,11 @@ static inline bool same_entry(const struct entry *a, const struct entry *b)
 	for (size_t i = 0; i < a->touch_count && i < b->touch_count; i++)
 		if (!dot_equal(&a->touches[i], &b->touches[i]))
 			return false;
-	for (size_t i = 0; i < a->claim_count && i < b->claim_count; i++)
-		if (a->claims[i] != b->claims[i])
-			return false;
-	return bytes_equal(a->key, b->key) && a->claim_count == b->claim_count &&
-	       a->live == b->live && bytes_equal(a->meta, b->meta) && a->is_delta == b->is_delta &&
-	       a->base_digest == b->base_digest && bytes_equal(a->value, b->value) &&
-	       a->value_digest == b->value_digest && a->wildcard == b->wildcard &&
-	       a->is_private == b->is_private && a->touch_count == b->touch_count &&
-	       a->revision == b->revision;
+	return bytes_equal(a->key, b->key) && a->live == b->live && bytes_equal(a->meta, b->meta) &&
+	       a->is_delta == b->is_delta && a->base_digest == b->base_digest &&
+	       bytes_equal(a->value, b->value) && a->value_digest == b->value_digest &&
+	       a->wildcard == b->wildcard && a->is_private == b->is_private &&
+	       a->touch_count == b->touch_count && a->revision == b->revision;
 }
 
 static inline bool same_entries(const struct entry *a, const struct entry *b, size_t count)
@@ -512,11 +476,12 @@ static inline bool same_hello(const struct hello *a, const struct hello *b)
 	       !memcmp(a->rules_hash, b->rules_hash, RULES_HASH_BYTES) &&
 	       same_runs(a->key_ids, b->key_ids, a->key_id_count) && a->is_hub == b->is_hub &&
 	       a->is_answer == b->is_answer && a->takes_health == b->takes_health &&
-	       a->checks_receipts == b->checks_receipts && a->tells_gated == b->tells_gated &&
-	       a->takes_segments == b->takes_segments && a->shares_held == b->shares_held &&
-	       a->held_digest == b->held_digest && a->run == b->run &&
-	       a->rolls_back == b->rolls_back && a->run_before == b->run_before &&
-	       a->supports_access == b->supports_access && a->proofs_from == b->proofs_from &&
+	       bytes_equal(a->release, b->release) && a->checks_receipts == b->checks_receipts &&
+	       a->tells_gated == b->tells_gated && a->takes_segments == b->takes_segments &&
+	       a->shares_held == b->shares_held && a->held_digest == b->held_digest &&
+	       a->run == b->run && a->rolls_back == b->rolls_back &&
+	       a->run_before == b->run_before && a->supports_access == b->supports_access &&
+	       a->proofs_from == b->proofs_from &&
 	       bytes_equal(a->hub_addresses, b->hub_addresses) &&
 	       a->merges_nodes == b->merges_nodes && a->written_behind == b->written_behind &&
 	       a->has_local_rules == b->has_local_rules;
@@ -534,18 +499,8 @@ static inline bool same_access(const struct access_message *a, const struct acce
 	       bytes_equal(a->request.headers, b->request.headers);
 }
 
-static inline bool same_claims(const struct claim *a, const struct claim *b, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		if (a[i].id != b[i].id || !vector_equal(&a[i].vector, &b[i].vector))
-			return false;
-	return true;
-}
-
 static inline bool same_window(const struct window *a, const struct window *b)
 {
-	if (a->claim_count != b->claim_count || !same_claims(a->claims, b->claims, a->claim_count))
-		return false;
 	return a->group == b->group && a->incarnation == b->incarnation && a->from == b->from &&
 	       a->to == b->to && vector_equal(&a->delta, &b->delta) &&
 	       a->delta_is_whole == b->delta_is_whole && a->stream == b->stream &&
@@ -660,18 +615,10 @@ static inline bool same_message(const struct message *a, const struct message *b
 		       a->as.session_fetch.defers_large == b->as.session_fetch.defers_large &&
 		       a->as.session_fetch.takes_mismatches ==
 			       b->as.session_fetch.takes_mismatches &&
-		       a->as.session_fetch.from == b->as.session_fetch.from &&
 		       same_runs(a->as.session_fetch.keys, b->as.session_fetch.keys,
 				 a->as.session_fetch.key_count);
 	case MESSAGE_SESSION_PAGE:
 		return a->as.session_page.session == b->as.session_page.session &&
-		       bytes_equal(a->as.session_page.piece, b->as.session_page.piece) &&
-		       a->as.session_page.piece_from == b->as.session_page.piece_from &&
-		       a->as.session_page.whole_bytes == b->as.session_page.whole_bytes &&
-		       a->as.session_page.whole_digest == b->as.session_page.whole_digest &&
-		       a->as.session_page.claim_count == b->as.session_page.claim_count &&
-		       same_claims(a->as.session_page.claims, b->as.session_page.claims,
-				   a->as.session_page.claim_count) &&
 		       a->as.session_page.entry_count == b->as.session_page.entry_count &&
 		       same_entries(a->as.session_page.entries, b->as.session_page.entries,
 				    a->as.session_page.entry_count);

@@ -15,7 +15,8 @@ import tarfile
 import urllib.error
 import urllib.request
 
-from rig import BOOTSTRAP, HERE, MADE_AT, TWIN_EVENT, Rig, abridged, config_map, preload_library, rows, text, wait
+from rig import (BOOTSTRAP, HERE, MADE_AT, TWIN_EVENT, Rig, abridged, config_map, data_of, preload_library, rows, text,
+                 wait)
 from checks import require
 from fleet import Fleet
 from machines import HTTP, KEDGE, PREFIX, TWIN, Machine, Member, encode, in_namespaces, old_program, run_all
@@ -356,15 +357,38 @@ def expired(place, release, name):
         check_keys(data, server, data.served[side])
 
 
+def unsupported(data, server):
+    return [problem for problem in data.status(server).get("problems", [])
+            if problem.get("alert") == "KedgeSyncUnsupported"]
+
+
 def shared(place, release, name):
-    """A site and a hub with the profile `shared` serve all their keys, without any sync."""
+    """A site and a hub with the profile `shared` serve all their keys without sync, until the site joins again."""
     data = DataSet(place, release, name)
-    for program in KEDGE, old_program():
+    for program in KEDGE, old_program(), KEDGE:
         data.use(program)
         data.start()
         for side, (server, _) in data.sides().items():
             check_keys(data, server, data.served[side])
             server.must("check")
+    data.stop()
+    data.start(linked=True)
+    site, hub = data.site, data.hub
+    for server in site, hub:
+        wait(f"{data.who(server)} says how to join again",
+             lambda: any("kedge site add" in problem["do"] for problem in unsupported(data, server)))
+    require("sync is off", data.status(site)["sync"].startswith("off until"))
+    require("the site cannot be replaced", "was removed" in hub.command("site", "replace", "shop").stderr)
+    at_site, at_hub = (data_of(read(server, PREFIX), PREFIX) for server in (site, hub))
+    require("the two have different keys", at_site != at_hub)
+
+    hub.must("site", "remove", "shop")
+    token = json.loads(hub.must("site", "add", "shop", "--output", "json"))["token"]
+    site.must("join", "--replace", token)
+    wait("the twin has the site's keys", lambda: data_of(read(hub, TWIN + PREFIX), TWIN + PREFIX) == at_site)
+    require_equal("the site keeps its keys", data_of(read(site, PREFIX), PREFIX), at_site)
+    require_equal("the hub keeps its keys", data_of(read(hub, PREFIX), PREFIX), at_hub)
+    wait("the problem ends", lambda: data.is_even() and not unsupported(data, site) and not unsupported(data, hub))
 
 
 def cases():

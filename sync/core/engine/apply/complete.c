@@ -8,20 +8,9 @@
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 
-enum err complete_is_ours(const struct engine *engine, struct bytes key, const struct state *merged,
-			  struct arena *arena, bool *ret_is)
+bool complete_is_ours(const struct engine *engine)
 {
-	struct actor self = identity_self(engine->stamper->identity);
-	struct key_policy policy;
-	struct site home;
-	bool known = false;
-	enum err e;
-
-	scope_policy(engine->stamper->scope, key, &policy);
-	e = rules_home(&policy.subject, merged, arena, &known, &home);
-	*ret_is = known ? !memcmp(&home, &self.site, sizeof(home))
-			: engine->config.ledger.is_hub || !engine->stamper->scope->site_count;
-	return e;
+	return engine->config.ledger.is_hub || !engine->stamper->scope->site_count;
 }
 
 enum err complete_note(struct space_apply *apply, const struct due *due, struct arena *arena)
@@ -37,11 +26,9 @@ enum err complete_note(struct space_apply *apply, const struct due *due, struct 
 enum err complete_note_shown(struct engine *engine, struct open_key *open)
 {
 	const struct due due = {.key = open->key, .revision = space_revision(open->apply)};
-	bool is_ours;
-	enum err e = complete_is_ours(engine, open->key, &open->state, &open->arena, &is_ours);
 
-	if (e || !is_ours)
-		return e;
+	if (!complete_is_ours(engine))
+		return ERR_OK;
 	atomic_store(&engine->stamper->has_due, true);
 	return complete_note(open->apply, &due, &open->arena);
 }

@@ -13,23 +13,6 @@ struct decide_job {
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 
-static enum err add_claims(const struct decision *decision, struct arena *arena, struct bytes *meta)
-{
-	uint64_t *claims = arena_calloc(arena, CLAIMS_MAX, sizeof(*claims));
-	struct row_meta row;
-	enum err e = claims ? row_meta_decode(*meta, arena, &row)
-			    : fault(ERR_NOMEM, "the claims of a row");
-
-	if (e)
-		return e;
-	if (row.claim_count)
-		memcpy(claims, row.claims, row.claim_count * sizeof(*claims));
-	row.claims = claims;
-	for (size_t i = 0; i < decision->claim_count; i++)
-		row_meta_claim(&row, decision->claims[i]);
-	return row_meta_encode(&row, arena, meta);
-}
-
 /* One row; deleted: a deletion, whatever the value is. */
 static enum err decide_write(struct engine *engine, struct space_apply *apply,
 			     const struct decision *decision, const struct apply_row *row,
@@ -62,8 +45,6 @@ static enum err decide_write(struct engine *engine, struct space_apply *apply,
 
 	if (!e && deleted && !is_stamped && stamped.old_present)
 		e = deleted_note(engine->stamper, apply, decision->key, row->kv.value, true);
-	if (!e && decision->claim_count)
-		e = add_claims(decision, &engine->stamper->arena, &made.meta);
 	return e ? e : space_write(apply, &made);
 }
 

@@ -25,9 +25,6 @@ struct decision {
 	int64_t seen; /* revision of the key's newest row of any kind; 0: it had none */
 	struct bytes value;
 	struct write_closes closes; /* of PUT, beside what differs */
-	/* Claims that count for the key from now on, beside those that it has (claims.h). */
-	const uint64_t *claims;
-	size_t claim_count;
 	bool is_automatic; /* It counts as a client's write: no notice, and nothing to undo. */
 };
 

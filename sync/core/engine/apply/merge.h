@@ -45,10 +45,7 @@ struct merge {
 	struct actor peer; /* who sent it */
 	enum group group;
 	const struct vector *sender; /* the other side's vector where the entries are from */
-	const struct claim *claims;  /* ... and the claims that they name */
-	size_t claim_count;
-	const struct claims *known; /* this site's, those included */
-	uint64_t session;	    /* the number of the full resync; 0 for a window */
+	uint64_t session;	     /* the number of the full resync; 0 for a window */
 	struct bytes taken; /* namespaces that the peer takes; of others it has nothing to say */
 	struct readmission readmission;
 	bool from_hub;
@@ -83,10 +80,9 @@ void merge_receive_stamps(struct merge *merge, const struct state *theirs);
 struct dot merge_take_own_dot(struct merge *merge);
 void merge_fini(struct merge *merge);
 
-/* complete.c: whether a deletion that is due is this site's to complete: the object's home
- * does it; where none is known a hub; and every site where there is none. */
-enum err complete_is_ours(const struct engine *engine, struct bytes key, const struct state *merged,
-			  struct arena *arena, bool *ret_is);
+/* complete.c: whether this server completes a deletion that is due.  The hub does, and so does a
+ * site that has never met its hub. */
+bool complete_is_ours(const struct engine *engine);
 /* With the merge on the disk, so that a restart completes it, too. */
 enum err complete_note(struct space_apply *apply, const struct due *due, struct arena *arena);
 /* The same of a key that was shown otherwise, for the next tick. */

@@ -59,8 +59,6 @@ enum err merge_job_run(struct job *base, struct space_apply *apply)
 		e = merge_end(merge, !job->is_part);
 	if (!e)
 		e = clock_put_step(apply, merge->group, &job->step);
-	if (!e && job->gains_claims)
-		e = claims_put(apply, &job->known);
 	if (!e)
 		e = peer_record_put(apply, &job->record);
 	merge_fini(merge);
@@ -72,7 +70,6 @@ static void forget(struct merge_job *job)
 	for (size_t i = 0; i < job->part_count; i++)
 		vector_fini(&job->parts[i].step.delta);
 	vector_fini(&job->step.delta);
-	claims_fini(&job->known);
 	vector_fini(&job->gating.backlog);
 	vector_fini(&job->gating.greeting.vector);
 }
@@ -84,7 +81,6 @@ void merge_job_reset(struct job *base)
 	breaker_settle(&base->engine->breaker, false);
 	forget(job);
 	job->gating = (struct gating){.now_ms = 0};
-	job->gains_claims = false;
 	job->merge.notes = job->merge.last_note = NULL;
 	job->merge.counts = (struct merge_counts){.wildcards = 0};
 	job->merge.written_count = job->merge.due_count = 0;
@@ -105,7 +101,6 @@ void merge_job_init(struct merge_job *job, enum group group, const struct vector
 		.engine = job->job.engine,
 		.group = group,
 		.sender = sender,
-		.known = &job->known,
 		.gating = &job->gating,
 		.job_arena = &job->job.arena,
 	};
@@ -133,33 +128,15 @@ struct merge_job *merge_job_new(struct engine_peer *peer, struct inbound *inboun
 	return NULL;
 }
 
-/* Collects the claims to keep, which are those that this site's vector does not cover. */
-static enum err collect_claims(struct merge_job *job)
-{
-	const struct merge *merge = &job->merge;
-	enum err e = claims_copy(&merge->engine->claims, &job->known);
-
-	for (size_t i = 0; !e && i < merge->claim_count; i++) {
-		const struct claim *claim = &merge->claims[i];
-
-		if (claims_find(&job->known, claim->id) ||
-		    engine_has(merge->engine, merge->group, &claim->vector))
-			continue;
-		job->gains_claims = true;
-		e = claims_add(&job->known, claim->id, &claim->vector);
-	}
-	return e;
-}
-
 enum err merge_job_prepare_entries(struct merge_job *job)
 {
 	struct arena *arena = &job->job.arena;
 	struct merge *merge = &job->merge;
 	size_t count = job->entry_count;
-	enum err e = collect_claims(job);
+	enum err e = ERR_OK;
 
-	assert(!merge->engine->running); /* The vector and the claims cover all earlier jobs. */
-	if (!e && count && job->job.peer) {
+	assert(!merge->engine->running); /* The vector covers all earlier jobs. */
+	if (count && job->job.peer) {
 		job->gating.greeting.was_shown = job->job.peer->greeting.was_shown;
 		e = vector_copy(&job->job.peer->greeting.vector, &job->gating.greeting.vector);
 	}
@@ -168,7 +145,7 @@ enum err merge_job_prepare_entries(struct merge_job *job)
 	reserve_prepare(merge->engine, &merge->tally);
 	job->gating.is_oversized = job->job.was_too_large && count == 1;
 	job->gating.from_hub = merge->from_hub;
-	merge->grew = job->step.delta.count || job->gains_claims;
+	merge->grew = job->step.delta.count;
 	merge->written = arena_calloc(arena, count + 1, sizeof(*merge->written));
 	merge->due = arena_calloc(arena, count + 1, sizeof(*merge->due));
 	if (!merge->written || !merge->due)
@@ -231,8 +208,6 @@ enum err merge_job_finish(struct merge_job *job, enum err e)
 	record = peer_record_of(engine, &job->record.site);
 	assert(record);
 	peer_record_take(record, &job->record);
-	if (job->gains_claims)
-		claims_move(&job->known, &engine->claims);
 	reserve_note_merged(merge);
 	report_notices(engine, job->job.peer, merge);
 	if (job->job.peer && merge->session && merge->counts.mismatches)

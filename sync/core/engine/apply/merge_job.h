@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* merge_job.h - the job that merges received entries in one transaction: those of a window
- * (pull.c) or of a full resync (reveal.c), with their vector, claims and cursor.
+ * (pull.c) or of a full resync (reveal.c), with their vector and cursor.
  *
- * The creator of a job sets the entries, the claims that they refer to (merge.claims), and the
- * job's `prepare` and `done`.  Threads: the engine's thread. */
+ * The creator of a job sets the entries, and the job's `prepare` and `done`.
+ * Threads: the engine's thread. */
 #ifndef SYNC_ENGINE_MERGE_JOB_H
 #define SYNC_ENGINE_MERGE_JOB_H
 
@@ -22,8 +22,6 @@ struct merge_job {
 	size_t entry_count;
 	size_t merged;	      /* the entries to merge; the rest are written again (rollback.h) */
 	struct vector sender; /* the vector of the peer that sent the entries */
-	struct claims known;  /* this site's claims, including those of the message */
-	bool gains_claims;    /* the message has claims that are new here */
 	struct merge_part *parts; /* all parts but the last; in the job's arena */
 	size_t part_count;
 	struct clock_step step;	   /* the step for whatever no part covers */

@@ -28,8 +28,7 @@ struct one {
 	struct state merged;
 	struct context here; /* what this site has taken in of the key */
 	struct context there;
-	struct vector here_claims; /* more than one claim, as one vector */
-	struct vector there_claims;
+	struct vector claimed;	   /* replaces this site's vector unless it is empty (claims.h) */
 	struct vector proven;	   /* replaces this site's vector if is_recovered */
 	struct vector narrowed[2]; /* replace the two vectors for a returned write */
 	bool is_recovered;
@@ -38,8 +37,7 @@ struct one {
 	size_t unknown_count;
 	bool has_own_write; /* Its dot follows the unknown ones (spec_merge.h). */
 	bool changed;
-	bool is_shed;	  /* versions were set aside: overflow.h */
-	bool claims_more; /* than the row has, and the vector covers */
+	bool is_shed; /* versions were set aside: overflow.h */
 	struct visible visible;
 	bool has_token;		 /* in `visible`, as an overlay */
 	struct held_record held; /* without a reason: it is shown */
@@ -69,13 +67,11 @@ static enum err find_contexts(struct one *one, const struct state *theirs)
 	if (!knows || takes_back)
 		one->here.vector = &none;
 	one->there.vector = merge->sender;
-	for (size_t i = 0; !e && !takes_back && i < one->old_meta.claim_count; i++)
-		e = claim_join(&one->here, &one->here_claims,
-			       claims_find(merge->known, one->old_meta.claims[i]));
-	for (size_t i = 0; !e && i < one->entry->claim_count; i++)
-		e = claim_join(
-			&one->there, &one->there_claims,
-			claim_find(merge->claims, merge->claim_count, one->entry->claims[i]));
+	if (!e && knows && !takes_back)
+		e = claims_widen(&merge->engine->claims, one->old_meta.claims, one->here.vector,
+				 &one->claimed);
+	if (one->claimed.count)
+		one->here.vector = &one->claimed;
 	return e;
 }
 
@@ -221,52 +217,22 @@ static enum err merge_states(struct one *one)
 
 /* --- the row --------------------------------------------------------------------------------- */
 
+/* The peer does not know the key's claim, so it may have kept values that this server has replaced.
+ * A row with a write of this server sends the key again, with a vector that covers those values. */
+static bool corrects_peer(const struct one *one)
+{
+	return one->claimed.count && !state_equal(&one->theirs, &one->merged);
+}
+
 static bool is_wildcard(const struct one *one)
 {
 	const struct merge *merge = one->merge;
 
 	if (mistake(&merge->engine->config.ledger, MISTAKE_NO_WILDCARD | MISTAKE_LIVE_DOTS))
 		return false;
-	return merge->session || one->claims_more || one->is_shed ||
+	return merge->session || one->is_shed ||
 	       (one->entry->wildcard && (one->changed || merge->grew)) ||
 	       (one->changed && !one->unknown_count);
-}
-
-static void add_row_claim(const struct merge *merge, struct row_meta *meta, uint64_t id)
-{
-	const struct claim *claim = claims_find(merge->known, id);
-
-	if (claim && !(merge->session && vector_covers(merge->sender, &claim->vector)))
-		row_meta_claim(meta, id);
-}
-
-/* A claim is knowledge of the key like a dot: it is kept and told where nothing else is new. */
-static void note_claims(struct one *one)
-{
-	const struct merge *merge = one->merge;
-
-	for (size_t i = 0; i < one->entry->claim_count; i++) {
-		uint64_t id = one->entry->claims[i];
-		const struct claim *claim = claims_find(merge->known, id);
-
-		one->claims_more |= claim && !row_meta_has_claim(&one->old_meta, id) &&
-				    !vector_covers(&merge->local, &claim->vector) &&
-				    !vector_covers(merge->sender, &claim->vector);
-	}
-}
-
-static enum err row_claims(struct one *one, struct row_meta *meta)
-{
-	const struct merge *merge = one->merge;
-
-	meta->claims = arena_calloc(&one->merge->arena, CLAIMS_MAX, sizeof(*meta->claims));
-	if (!meta->claims)
-		return fault(ERR_NOMEM, "the claims of a row");
-	for (size_t i = 0; i < one->old_meta.claim_count; i++)
-		add_row_claim(merge, meta, one->old_meta.claims[i]);
-	for (size_t i = 0; i < one->entry->claim_count; i++)
-		add_row_claim(merge, meta, one->entry->claims[i]);
-	return ERR_OK;
 }
 
 static enum err put_row(struct one *one, const struct shown *shown, bool visible)
@@ -281,10 +247,11 @@ static enum err put_row(struct one *one, const struct shown *shown, bool visible
 		.overlaid = one->held.why.size ? one->old_meta.overlaid : one->has_token,
 		.touches = one->unknown,
 		.touch_count = one->unknown_count + one->has_own_write,
+		.claims = one->claimed.count ? one->old_meta.claims : bytes_of(NULL, 0),
 	};
-	enum err e = row_claims(one, &meta);
+	enum err e = ERR_OK;
 
-	if (!e && mistake(&merge->engine->config.ledger, MISTAKE_LIVE_DOTS))
+	if (mistake(&merge->engine->config.ledger, MISTAKE_LIVE_DOTS))
 		e = mistake_live_dots(&one->merged, &merge->arena, &meta);
 	if (!e)
 		e = key_write(merge->engine->stamper, merge->apply, &row, &meta, &merge->arena);
@@ -317,8 +284,8 @@ static bool needs_own_revision(const struct merge *merge, struct bytes key)
 	const struct rules *rules = merge->engine->config.ledger.rules;
 	struct bytes registry = rules_registry(rules);
 
-	return merge->from_hub && rules_profile_of(rules) == PROFILE_TWIN &&
-	       key.size > registry.size && bytes_equal(bytes_of(key.data, registry.size), registry);
+	return merge->from_hub && key.size > registry.size &&
+	       bytes_equal(bytes_of(key.data, registry.size), registry);
 }
 
 /* A value that clients do not see is stored in the meta, so the received value counts. */
@@ -353,7 +320,7 @@ static enum err write_row(struct one *one)
 	merge->sender_revision = one->entry->revision;
 	if (!e && visible && shown.present)
 		e = delete_first(one);
-	if (!e && merge->takes_own_dots) {
+	if (!e && (merge->takes_own_dots || (corrects_peer(one) && !one->has_own_write))) {
 		one->unknown[one->unknown_count] = merge_take_own_dot(merge);
 		one->has_own_write = true;
 	}
@@ -369,14 +336,9 @@ static enum err note_due(struct one *one)
 {
 	struct merge *merge = one->merge;
 	struct due *due = &merge->due[merge->due_count];
-	bool is_ours;
-	enum err e;
 
-	if (!one->visible.deletion_due || one->held.why.size)
+	if (!one->visible.deletion_due || one->held.why.size || !complete_is_ours(merge->engine))
 		return ERR_OK;
-	e = complete_is_ours(merge->engine, one->entry->key, &one->merged, &merge->arena, &is_ours);
-	if (e || !is_ours)
-		return e;
 	if (!arena_copy(merge->job_arena, one->entry->key, &due->key))
 		return fault(ERR_NOMEM, "a key");
 	due->revision = one->shown_at;
@@ -434,10 +396,8 @@ static enum err merge_one(struct one *one)
 				  .visible = &one->visible};
 	enum err e = merge_states(one);
 
-	if (!e)
-		note_claims(one);
 	if (e || one->is_skipped ||
-	    (!one->changed && !one->is_shed && !one->unknown_count && !one->claims_more &&
+	    (!one->changed && !one->is_shed && !one->unknown_count && !corrects_peer(one) &&
 	     !(one->entry->wildcard && merge->grew)))
 		return e;
 	passing.unknown = one->unknown;
@@ -485,8 +445,7 @@ enum err merge_entry(struct merge *merge, const struct entry *entry)
 	merge->counts.private += is_own;
 	if (!e && !is_own)
 		e = merge_one(&one);
-	vector_fini(&one.here_claims);
-	vector_fini(&one.there_claims);
+	vector_fini(&one.claimed);
 	vector_fini(&one.proven);
 	vector_fini(&one.narrowed[0]);
 	vector_fini(&one.narrowed[1]);

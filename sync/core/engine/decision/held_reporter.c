@@ -35,7 +35,7 @@ static struct engine_peer *find_hub(const struct engine *engine)
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);
 
-		if (peer->is_hub && peer->shares_held && peer->is_ready && peer->is_answered)
+		if (peer->is_hub && peer->is_ready && peer->is_answered)
 			return peer;
 	}
 	return NULL;
@@ -121,7 +121,7 @@ void held_reporter_receive(struct engine_peer *peer, const struct held_decision 
 {
 	struct held_reporter *reporter;
 
-	if (!peer->is_hub || !peer->is_ready || !peer->shares_held)
+	if (!peer->is_hub || !peer->is_ready)
 		return;
 	reporter = reporter_of(peer->engine);
 	if (!reporter)

@@ -23,7 +23,6 @@ struct holds_job {
 	void *context;
 };
 
-/* Shared sites have one engine together, which keeps no reports. */
 static bool is_enabled(const struct engine *engine)
 {
 	return engine->config.host.hub_decided && engine->config.ledger.twin.size;
@@ -311,7 +310,6 @@ void site_holds_write_hello(const struct engine *engine, struct hello *hello)
 
 void site_holds_read_hello(struct engine_peer *peer, const struct hello *hello)
 {
-	peer->shares_held |= hello->shares_held && is_enabled(peer->engine);
 	if (hello->is_answer)
 		peer->held_sent = hello->held_digest;
 }
@@ -322,8 +320,7 @@ void site_holds_pump(struct engine_peer *peer)
 	struct message message = {.kind = MESSAGE_HELD_DECISION};
 	size_t at = 0;
 
-	if (!holds || holds->is_dirty || holds->is_saving || !is_site(peer) || !peer->is_answered ||
-	    !peer->shares_held)
+	if (!holds || holds->is_dirty || holds->is_saving || !is_site(peer) || !peer->is_answered)
 		return;
 	while (at < holds->view.decision_count && holds->view.decisions[at].outcome != HELD_WAITING)
 		at++;

@@ -14,7 +14,7 @@
 #define SITE_DECISIONS_MAX 40 /* A new decision displaces the oldest one that has an outcome. */
 
 struct site_holds_view {
-	struct held_report report;	 /* Releases up to 0.4.0 report a count without sets. */
+	struct held_report report;
 	int64_t reported_ms;		 /* The hub's date when the report arrived. */
 	struct held_decision *decisions; /* the oldest first */
 	size_t decision_count;

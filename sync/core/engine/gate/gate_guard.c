@@ -102,8 +102,7 @@ enum err gate_check_return(struct merge *merge, const struct passing *passing,
 	return e;
 }
 
-/* If both objects are in one state, they were created concurrently, and nobody has deleted one.
- * Among shared sites, a write can end such a conflict before this site has seen it. */
+/* If both objects are in one state, they were created concurrently, and nobody has deleted one. */
 enum err gate_find_deletion(struct merge *merge, const struct passing *passing,
 			    enum deletion_step *ret_step)
 {
@@ -113,8 +112,7 @@ enum err gate_find_deletion(struct merge *merge, const struct passing *passing,
 					  &merge->arena, ret_step);
 
 	if (e || *ret_step != DELETION_REPLACES ||
-	    !gate_find_guarded(merge->gating, passing->entry->key) ||
-	    rules_profile_of(merge->engine->config.ledger.rules) != PROFILE_TWIN)
+	    !gate_find_guarded(merge->gating, passing->entry->key))
 		return e;
 	e = lifecycle_read(passing->row->kv.value, &merge->arena, &old);
 	if (e || old.is_terminating || !old.uid.size || !passing->visible->uid.size)

@@ -65,7 +65,7 @@ enum err gated_look(struct engine *engine, const struct site *site, struct bytes
 	bool is_fresh, fits;
 
 	*ret_state = GATED_UNKNOWN;
-	if (!peer || !peer->tells_gated)
+	if (!peer)
 		return ERR_OK;
 	*ret_state = GATED_ASKED;
 	question = find(peer, key);

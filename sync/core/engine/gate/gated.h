@@ -3,8 +3,7 @@
  * (held_record.h).
  *
  * Only the peer knows, so it is asked.  Who wants to know looks again and again until the answer is
- * there; it is given once, for it may be another one a moment later.  A peer of an older release
- * does not answer, and is not asked.
+ * there; it is given once, for it may be another one a moment later.
  *
  * Ownership: a peer's questions go with its link.  Threads: the engine's.
  * Limits: GATED_QUESTIONS_MAX. */
@@ -14,7 +13,7 @@
 #include "sync/core/engine/internal.h"
 
 enum gated_state {
-	GATED_UNKNOWN, /* there is no link, or the peer does not tell */
+	GATED_UNKNOWN, /* there is no link */
 	GATED_ASKED,
 	GATED_TOLD,
 };

@@ -30,7 +30,6 @@ struct begin_job {
 	struct clock_step steps[GROUPS];
 	struct peer_record *records; /* in the job's arena */
 	size_t record_count;
-	struct claims known;
 	bool is_first;
 	bool is_clone;
 	int64_t peer_seen;	   /* 0: no peer has reported the rollback */
@@ -86,17 +85,6 @@ static void revise(const struct begin_job *job, struct peer_record *record)
 		memset(record->cursors, 0, sizeof(record->cursors));
 }
 
-/* Rows that get other names get claims that know nothing of the old ones, as the vector does. */
-static enum err forget_claims(struct begin_job *job)
-{
-	const struct claims *claims = &job->job.engine->claims;
-	struct actor old[INCARNATIONS_KEPT_MAX], self = identity_self(&job->identity);
-	size_t count = identity_since(&job->identity, &job->heal.old, old);
-	enum err e = claims_copy(claims, &job->known);
-
-	return e ? e : claims_forget(claims, old, count, job->heal.common, &self, &job->known);
-}
-
 /* The agreed horizon becomes durable with the incarnation. */
 static bool finish_search(struct begin_job *job)
 {
@@ -123,7 +111,7 @@ static enum err prepare_begin(struct job *base)
 		job->records[job->record_count] = engine->records[job->record_count];
 		revise(job, &job->records[job->record_count]);
 	}
-	return job->is_first ? ERR_OK : forget_claims(job);
+	return ERR_OK;
 }
 
 static void revise_all(const struct begin_job *job)
@@ -181,8 +169,6 @@ static enum err run_begin(struct job *base, struct space_apply *apply)
 		e = record_put_number(apply, record_named("healing-seen"), job->peer_seen);
 	for (size_t i = 0; !e && i < job->record_count; i++)
 		e = peer_record_put(apply, &job->records[i]);
-	if (!e && !job->is_first)
-		e = claims_put(apply, &job->known);
 	if (!e && (job->is_first || job->is_clone))
 		e = rollback_put_done(base->engine, apply);
 	if (!e)
@@ -218,7 +204,6 @@ static void begin_done(struct job *base, enum err e)
 		heal_ready(engine);
 		return;
 	}
-	claims_move(&job->known, &engine->claims);
 	engine_notice(engine, NOTICE_INCARNATION, NULL, bytes_of(NULL, 0), "begun");
 	revise_all(job);
 	jump(engine, job->jump_to);
@@ -230,7 +215,6 @@ static void begin_fini(struct job *base)
 
 	for (int group = 0; group < GROUPS; group++)
 		vector_fini(&job->steps[group].delta);
-	claims_fini(&job->known);
 	tag_search_close(job->search);
 }
 

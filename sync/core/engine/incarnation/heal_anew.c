@@ -68,21 +68,6 @@ static enum err rename_view(struct open_key *open, struct renaming *renaming)
 	return e || !any ? e : held_record_put(open->stamper, open->apply, open->key, &held);
 }
 
-/* They may name what the row has by another name now. */
-static void forget_claims(const struct engine *engine, struct row_meta *meta)
-{
-	struct actor self = identity_self(engine->stamper->identity);
-	size_t kept = 0;
-
-	for (size_t i = 0; i < meta->claim_count; i++) {
-		uint64_t id = claims_forgotten(&engine->claims, meta->claims[i], &self);
-
-		if (id)
-			meta->claims[kept++] = id;
-	}
-	meta->claim_count = kept;
-}
-
 /* The peer reports what really returns.  A hub reports every candidate too, because its operator
  * does not see the journals of the sites. */
 static enum err report_resent(struct anew *anew, struct open_key *open)
@@ -130,8 +115,6 @@ static enum err tell_anew(struct pass *pass, struct open_key *open)
 		return e;
 	count_written(stamper, open->key, renaming.last);
 	open->meta.wildcard = true;
-	if (any)
-		forget_claims(engine, &open->meta);
 	return key_rewrite(open, key_shown(&open->row), false);
 }
 

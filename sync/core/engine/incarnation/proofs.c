@@ -75,8 +75,7 @@ enum err proofs_attach(struct cutting *cutting)
 	const struct touched_keys *keys = &cutting->touched;
 	struct proof_list list = {0};
 
-	if (!cutting->peer->proofs_from || cutting->group != GROUP_CORE ||
-	    cutting->from >= cutting->peer->backlog_end)
+	if (cutting->group != GROUP_CORE || cutting->from >= cutting->peer->backlog_end)
 		return ERR_OK;
 	list.points = arena_calloc(&cutting->arena, 2 * keys->count + 1, sizeof(*list.points));
 	if (!list.points)
@@ -155,9 +154,7 @@ enum err proofs_load(struct engine_peer *peer, struct arena *arena, struct bytes
 	struct wire wire;
 	enum err e = ERR_OK;
 
-	if (peer->proofs_from)
-		e = record_get(&peer->engine->reader, record_proofs(&peer->actor.site), arena,
-			       &stored);
+	e = record_get(&peer->engine->reader, record_proofs(&peer->actor.site), arena, &stored);
 	if (e)
 		return e;
 	*ret_proofs = stored;

@@ -8,6 +8,7 @@
  *   |    points of it, my vector              |  goes on from the cursor, or says that states must
  *   | <--------------- answer --------------- |  be compared, or heals itself
  */
+#include "shim/base/version.h"
 #include "sync/core/engine/decision/site_holds.h"
 #include "sync/core/engine/gate/after_cut.h"
 #include "sync/core/engine/gate/gated.h"
@@ -20,6 +21,7 @@
 #include "sync/core/engine/recovery/lost_writes.h"
 #include "sync/core/engine/resync/rollback.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* --- saying ----------------------------------------------------------------------------------- */
@@ -56,14 +58,14 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 	struct engine *engine = peer->engine;
 	struct message message = {.kind = MESSAGE_HELLO};
 	struct hello *hello = &message.as.hello;
-	struct protocols said = protocols_said(engine->config.ledger.namespaces.size > 0);
 	struct buffer revocations = BUFFER_INIT(MESSAGE_BYTES_MAX);
 	struct arena arena;
 	enum err e;
 
 	*hello = (struct hello){
-		.protocol = said.newest,
-		.protocol_oldest = said.oldest,
+		.protocol = SYNC_PROTOCOL,
+		.protocol_oldest = SYNC_PROTOCOL_OLDEST,
+		.release = BYTES_LITERAL(KEDGE_VERSION),
 		.layout = CODEC_LAYOUT,
 		.cluster = engine->config.cluster,
 		.self = engine->clock.self,
@@ -82,7 +84,7 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 		.tells_gated = true,
 		.takes_segments = true,
 		.supports_access = engine->config.host.access != NULL,
-		.checks_receipts = engine->config.checks_receipts,
+		.checks_receipts = !engine->config.ledger.is_hub,
 		.run = engine->config.run,
 		.run_before = engine->config.run_before,
 		.turn = engine->config.turn,
@@ -243,13 +245,25 @@ static bool has_place(struct engine_peer *peer)
 	return false;
 }
 
+#define TOO_OLD(who) \
+	"the " who " runs kedge 0.5.0 or older, with which kedge " KEDGE_VERSION " does not sync. " \
+	"Install the new package on each machine of the " who ". Both keep serving their clients, " \
+	"and sync then continues without a loss"
+
 static bool is_welcome(struct engine_peer *peer, const struct hello *hello)
 {
+	const struct protocols ours = {SYNC_PROTOCOL, SYNC_PROTOCOL_OLDEST};
 	const struct protocols theirs = {hello->protocol, hello->protocol_oldest};
 	struct engine *engine = peer->engine;
 	char why[512];
 
-	if (!protocols_meet(engine->config.ledger.namespaces.size > 0, theirs, why, sizeof(why)))
+	peer->status.is_too_old = !hello->proofs_from;
+	snprintf(peer->status.release, sizeof(peer->status.release), "%.*s",
+		 (int)hello->release.size, hello->release.size ? (char *)hello->release.data : "");
+	if (peer->status.is_too_old)
+		engine_refuse(peer, REFUSED_PROTOCOL,
+			      hello->is_hub ? TOO_OLD("hub") : TOO_OLD("site"));
+	else if (!protocols_common(ours, theirs, why, sizeof(why)))
 		engine_refuse(peer, REFUSED_PROTOCOL, why);
 	else if (!rules_is_cover(hello->namespaces))
 		engine_refuse(peer, REFUSED_PROTOCOL,
@@ -277,7 +291,6 @@ static void hear_identity(struct engine_peer *peer, const struct hello *hello)
 	peer->status.run_before = hello->run_before;
 	peer->status.turn = hello->turn;
 	peer->proofs_from = hello->proofs_from;
-	peer->transfers.takes_segments = hello->takes_segments;
 }
 
 static struct peer_record *record_for(struct engine *engine, const struct site *site)
@@ -416,13 +429,9 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	}
 	peer->is_hub = hello->is_hub;
 	hear_namespaces(peer, hello->namespaces);
-	peer->takes_health = hello->takes_health;
-	peer->tells_gated |= hello->tells_gated;
 	site_holds_read_hello(peer, hello);
 	site_rules_read_hello(peer, hello);
 	host_fields_read(peer, hello);
-	peer->status.checks_receipts |= hello->checks_receipts;
-	peer->status.supports_access |= hello->supports_access;
 	peer->is_known = true;
 	peer->is_doubted = peer->is_copy = false;
 	e = hear_vectors(peer, hello);

@@ -37,8 +37,6 @@ static void hear_health(struct engine_peer *peer, const struct health *health)
 	const struct engine_host *host = &peer->engine->config.host;
 
 	reserve_receive_health(peer, health);
-	if (!peer->shares_held)
-		site_holds_receive_report(peer, &(struct held_report){.count = health->held});
 	/* A peer with an unfinished reveal does not complete the handshake, and says here why. */
 	if (host->health && peer->is_known && !peer->status.is_displaced)
 		host->health(host->context, peer, health);
@@ -87,7 +85,7 @@ static void receive_access(struct engine_peer *peer, const struct access_message
 {
 	const struct engine_host *host = &peer->engine->config.host;
 
-	if (host->access && peer->status.supports_access)
+	if (host->access)
 		host->access(host->context, peer, message);
 }
 

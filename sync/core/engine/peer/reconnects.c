@@ -7,7 +7,6 @@
 
 #define HALVINGS_MAX 3
 #define BATCH_GROWTH_MAX 32 /* from the default first batch to WINDOW_BYTES_DEFAULT */
-#define FRUITLESS_MAX 2
 
 void reconnects_begin(struct engine_peer *peer)
 {
@@ -36,11 +35,6 @@ static bool is_remembered(const struct engine_peer *peer, enum group group)
 	const struct reconnects *memory = &peer->engine->reconnects;
 
 	return memory->nonce == peer->nonce && memory->cursors[group] == stored_cursor(peer, group);
-}
-
-static unsigned fruitless(const struct engine_peer *peer, enum group group)
-{
-	return is_remembered(peer, group) ? peer->engine->reconnects.fruitless[group] : 0;
 }
 
 static void adapt_first_batch(const struct engine_peer *peer, struct reconnects *memory)
@@ -74,23 +68,10 @@ void reconnects_end(struct engine_peer *peer)
 	adapt_first_batch(peer, memory);
 	memory->unanswered_ms = reconnects_unanswered_ms(peer);
 	for (int group = 0; group < GROUPS; group++) {
-		unsigned count = fruitless(peer, group);
-
-		if (engine_has(peer->engine, group, &peer->pushes[group].has) ||
-		    peer->pulls[group].has_advanced || peer->transfers.takes_segments)
-			count = 0;
-		else if (count < FRUITLESS_MAX)
-			count++;
-		memory->fruitless[group] = count;
-		memory->needs_resync[group] = !peer->pulls[group].on || count == FRUITLESS_MAX;
+		memory->needs_resync[group] = !peer->pulls[group].on;
 		memory->cursors[group] = stored_cursor(peer, group);
 	}
 	memory->nonce = peer->nonce;
-}
-
-bool reconnects_need_small_pages(const struct engine_peer *peer, enum group group)
-{
-	return fruitless(peer, group) > 0;
 }
 
 int64_t reconnects_cursor(const struct engine_peer *peer, enum group group)

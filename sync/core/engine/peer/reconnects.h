@@ -5,9 +5,6 @@
  * - A window that the peer has requested without deltas is resumed without deltas.
  * - If this site needs a full resync, the peer does not first send the same windows again.
  * - The time for which a request for a resync has waited adds up (recovery_is_deadlocked()).
- * - A peer without segments (release 0.4.0 or earlier) always sends full windows.  If several
- *   connections in a row were too short for one, this site asks for a full resync instead, in which
- *   the receiver chooses how many keys come at a time.
  *
  * An engine remembers this for one peer, which is all that a site or a twin has.
  * Threads: the engine's thread. */
@@ -23,7 +20,6 @@ struct reconnects {	   /* of an engine */
 	int64_t unanswered_ms; /* for which requests for a resync have waited in a row */
 	int64_t cursors[GROUPS];
 	bool needs_resync[GROUPS];
-	unsigned fruitless[GROUPS]; /* connections in a row that left the cursor there */
 };
 
 struct connection_facts { /* of a peer */
@@ -38,8 +34,6 @@ void reconnects_begin(struct engine_peer *peer);
 void reconnects_end(struct engine_peer *peer);
 /* For how long the peer has not answered the request for a resync, on any connection. */
 int64_t reconnects_unanswered_ms(const struct engine_peer *peer);
-/* Whether the peer's batches are too large for its connections, and the peer cannot adapt them. */
-bool reconnects_need_small_pages(const struct engine_peer *peer, enum group group);
 /* Returns the cursor from which the peer is to send windows, or 0 for a full resync. */
 int64_t reconnects_cursor(const struct engine_peer *peer, enum group group);
 

@@ -49,9 +49,8 @@ struct transfer_in {
 	int64_t segment_ms;
 };
 
-struct transfers {	     /* of one connection */
-	struct pace pace;    /* in bytes before compression */
-	bool takes_segments; /* as the peer's hello says */
+struct transfers {	  /* of one connection */
+	struct pace pace; /* in bytes before compression */
 	struct transfer_out out[LANES];
 	struct transfer_in in[LANES];
 	/* The latest session that the peer has opened and in which the two states differed. */

@@ -10,7 +10,7 @@
 
 bool transfer_is_needed(const struct engine_peer *peer, size_t bytes)
 {
-	return peer->transfers.takes_segments && bytes > 2 * peer->transfers.pace.size;
+	return bytes > 2 * peer->transfers.pace.size;
 }
 
 bool transfer_is_long(const struct engine_peer *peer, size_t bytes)

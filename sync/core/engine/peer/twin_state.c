@@ -33,15 +33,10 @@ static bool has_writes_after(const struct engine *engine, const struct vector *v
 
 static bool has_unfinished_resync(const struct engine *engine, const struct peer_record *record)
 {
-	for (size_t i = 0; i < engine->claims.count; i++) {
-		const struct claim *claim = &engine->claims.list[i];
+	const struct vector *claimed = &engine->claims.joined[GROUP_CORE];
 
-		if (claim->id == claim_number(claim->id, GROUP_CORE) &&
-		    has_writes_after(engine, &claim->vector, record, record->cursors[GROUP_CORE]) &&
-		    !engine_has(engine, GROUP_CORE, &claim->vector))
-			return true;
-	}
-	return false;
+	return has_writes_after(engine, claimed, record, record->cursors[GROUP_CORE]) &&
+	       !engine_has(engine, GROUP_CORE, claimed);
 }
 
 /* Each part adds its dots to the vector, and only the last one moves the cursor.  Parts that are

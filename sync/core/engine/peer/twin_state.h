@@ -13,7 +13,7 @@ enum twin_state {
 	TWIN_WHOLE, /* also of an engine that has no twin */
 	TWIN_NEVER_SYNCED,
 	/* It has some changes without earlier ones: a resync is being revealed, a window was
-	 * interrupted between its parts, or release 0.5.0 left a resync unfinished. */
+	 * interrupted between its parts, or old data has an unfinished resync (claims.h). */
 	TWIN_PARTIAL,
 };
 

@@ -164,7 +164,7 @@ static enum err journal_doubted(const struct ending *ending, const struct vector
 				const struct state *old, const struct state *merged)
 {
 	struct vector seen = {0};
-	const struct context context = {.vector = &seen, .session = ending->seen->session};
+	const struct context context = {.vector = &seen};
 	struct ending narrowed = *ending;
 	enum err e = vector_copy(ending->seen->vector, &seen);
 

@@ -169,7 +169,6 @@ static enum err make_page(struct engine_peer *peer, const struct session_fetch *
 {
 	struct answering *answering = peer->answering;
 	struct engine *engine = peer->engine;
-	const struct claims *claims = &answering->snapshot->claims;
 	struct apply_row key;
 	size_t bytes = 0, bytes_read = 0;
 	int64_t until_ms = engine_now(engine) + PAGE_READ_MS;
@@ -185,10 +184,10 @@ static enum err make_page(struct engine_peer *peer, const struct session_fetch *
 		struct entry *entry = &page->entries[page->entry_count];
 
 		e = snapshot_key(answering->snapshot, fetch->keys[page->entry_count], arena, &key);
-		if (!e && fetch->takes_private && is_private(engine, &key))
+		if (!e && is_private(engine, &key))
 			*entry = (struct entry){.key = key.kv.key, .is_private = true};
 		else if (!e)
-			e = entry_make(engine, claims, &key, arena, entry);
+			e = entry_make(engine, &key, arena, entry);
 		if (!e && !entry->is_private)
 			e = mismatch_mark(engine, fetch, arena, entry);
 		bytes_read += entry_bytes(entry);
@@ -203,9 +202,7 @@ static enum err make_page(struct engine_peer *peer, const struct session_fetch *
 	}
 	if (!e)
 		e = unseen_index_fill(&answering->unseen, page->entries, page->entry_count, arena);
-	return e ? e
-		 : entry_claims(claims, page->entries, page->entry_count, arena, &page->claims,
-				&page->claim_count);
+	return e;
 }
 
 /* The message; count: how many keys it has.  REQUEST_TOO_LARGE: with fewer it may fit, and of one
@@ -245,41 +242,6 @@ static void say_too_large(struct engine_peer *peer, struct bytes key, const char
 	engine_notice(peer->engine, NOTICE_TOO_LARGE, peer, key, why);
 }
 
-/* Made anew for each piece, so that nothing of it is kept while a slow uplink takes it. */
-static void say_piece(struct engine_peer *peer, const struct session_fetch *fetch,
-		      struct bytes whole)
-{
-	size_t most = peer->engine->config.page_bytes / PAGE_PIECES + 1;
-	struct entry named = {.key = fetch->keys[0]};
-	struct message message = {.kind = MESSAGE_SESSION_PAGE};
-	size_t left = whole.size - fetch->from;
-
-	message.as.session_page = (struct session_page){
-		.session = peer->answering->session,
-		.entries = &named,
-		.entry_count = 1,
-		.piece = bytes_of(whole.data + fetch->from, left < most ? left : most),
-		.piece_from = fetch->from,
-		.whole_bytes = whole.size,
-		.whole_digest = value_digest(whole),
-	};
-	engine_send(peer, &message);
-}
-
-static void say_page(struct engine_peer *peer, const struct session_fetch *fetch,
-		     struct buffer *page)
-{
-	if (!fetch->from &&
-	    (page->size <= peer->engine->config.page_bytes || transfer_is_needed(peer, page->size)))
-		transfer_send(peer, LANE_PAGES, page, 0);
-	else if (!fetch->takes_pieces)
-		say_too_large(peer, fetch->keys[0],
-			      "the peer's release accepts at most 4 MiB per key, and later changes "
-			      "wait behind this key. Upgrade the peer, or make the object smaller");
-	else if (fetch->from < page->size)
-		say_piece(peer, fetch, buffer_bytes(page));
-}
-
 void answer_fetch(struct engine_peer *peer, const struct session_fetch *fetch)
 {
 	struct answering *answering = use_answering(peer, fetch->session);
@@ -291,13 +253,13 @@ void answer_fetch(struct engine_peer *peer, const struct session_fetch *fetch)
 		return;
 	pace_answered(&peer->transfers.pace, &answering->compared, engine_now(peer->engine));
 	transfer_answered(peer, LANE_PAGES, 0);
-	peer->connection.pages_stored += answering->has_sent_keys && !fetch->from;
+	peer->connection.pages_stored += answering->has_sent_keys;
 	answering->has_sent_keys = false;
 	/* The last one may be big. */
 	while ((e = encode_page(peer, fetch, &count, &page)) == ERR_REQUEST_TOO_LARGE && count > 1)
 		count--;
 	if (!e)
-		say_page(peer, fetch, &page);
+		transfer_send(peer, LANE_PAGES, &page, 0);
 	else if (e == ERR_REQUEST_TOO_LARGE)
 		say_too_large(peer, fetch->keys[0],
 			      "sync transfers at most 24 MiB per key, and later changes wait "

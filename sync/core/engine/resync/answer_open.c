@@ -182,7 +182,7 @@ static bool may_pin(struct engine_peer *peer)
 	const struct engine *engine = peer->engine;
 
 	return peer->is_ready && !engine->running && !engine->is_job_scanning &&
-	       engine_is_ready(engine) && !rollback_holds_answers(engine) &&
+	       engine_is_ready(engine) && !claims_hold_back(engine) &&
 	       (!cover_is_mute(engine) || recovery_is_deadlocked(peer)) && horizon_open(peer);
 }
 

@@ -53,14 +53,11 @@ static void start(struct engine_peer *peer, enum group group)
 		.stage = {engine, peer->actor.site, group},
 		.session = (engine_random(engine) & ~UINT64_C(1)) | 2,
 		.nonce = engine_random(engine),
-		.pieces = BUFFER_INIT(PAGE_BYTES_MAX),
 		.next_compare = BUFFER_INIT(2 * MIB),
 		.moved_ms = engine_now(engine),
 		.early.is_possible = early_merge_is_possible(peer, group),
 	};
-	pace_init(&asking->fetch_pace,
-		  reconnects_need_small_pages(peer, group) ? 1 : engine->config.page_keys,
-		  engine->config.page_keys);
+	pace_init(&asking->fetch_pace, engine->config.page_keys, engine->config.page_keys);
 	pace_note_round_trip(&asking->fetch_pace, peer->transfers.pace.round_trip_ms);
 	arena_init(&asking->arena, RECONCILE_KEYS_MAX * (size_t)16);
 	engine->asking = asking;

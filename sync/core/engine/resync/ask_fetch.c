@@ -38,7 +38,6 @@ static enum err forget_if_staged(struct asking *asking, size_t at, struct arena 
 	e = stage_get(&asking->stage, key, scratch, &staged);
 	if (e)
 		return e;
-	claims_fini(&staged.claims);
 	asking->staged_bytes -= MIN(entry_live_bytes(&staged.entry), asking->staged_bytes);
 	asking->record_bytes -=
 		MIN(reserve_staged_bytes(asking->engine, &staged.entry), asking->record_bytes);
@@ -62,7 +61,7 @@ enum err asking_put_outdated_first(struct asking *asking)
 	return e;
 }
 
-void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t from_byte)
+void asking_say_fetch(struct asking *asking, size_t first, size_t count)
 {
 	struct message message = {.kind = MESSAGE_SESSION_FETCH};
 
@@ -76,7 +75,6 @@ void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t 
 		.takes_pieces = true,
 		.takes_private = true,
 		.takes_mismatches = true,
-		.from = from_byte,
 	};
 	engine_send(asking->peer, &message);
 }
@@ -95,7 +93,7 @@ void asking_fetch(struct asking *asking)
 		count++;
 	asking->fetched = (struct timed_batch){count, engine_now(asking->engine)};
 	asking->asked += count;
-	asking_say_fetch(asking, first, count, 0);
+	asking_say_fetch(asking, first, count);
 }
 
 /* The keys that did not fit into a page are listed again in the next request, which should not be

@@ -47,7 +47,7 @@ static enum err encode_entry(struct stage_job *job, size_t index, struct arena *
 	e = stage_state(&staged.entry, scratch, &state);
 	if (!e)
 		e = asking_overlap(engine->asking, staged.entry.key, scratch, &staged.overlap);
-	return e ? e : stage_encode(&staged, page_of(job), &job->job.arena, &job->values[index]);
+	return e ? e : stage_encode(&staged, &job->job.arena, &job->values[index]);
 }
 
 /* A page that replaces larger records needs no room.  It must pass, because the deletions that make
@@ -165,45 +165,6 @@ static void stage_entries(struct asking *asking, struct inbound *inbound, size_t
 
 /* --- pages ------------------------------------------------------------------------------------ */
 
-/* What is no page is dropped, as any message that does not fit: the comparison starts over when
- * nothing comes any more.  The peer makes the page anew for each piece; if that was not the same
- * each time (other rules show a node otherwise), pieces of two pages must not pass for one. */
-static struct inbound *take_whole(struct asking *asking, uint64_t digest)
-{
-	struct engine_peer *peer = asking->peer;
-	struct bytes whole = buffer_bytes(&asking->pieces);
-	struct inbound *inbound = value_digest(whole) == digest ? inbound_new(peer, whole) : NULL;
-
-	buffer_fini(&asking->pieces);
-	asking->pieces = BUFFER_INIT(PAGE_BYTES_MAX);
-	if (!inbound || (inbound->message.kind == MESSAGE_SESSION_PAGE &&
-			 !inbound->message.as.session_page.whole_bytes))
-		return inbound;
-	inbound_free(inbound);
-	return NULL;
-}
-
-/* A piece of the page of one key that no message can hold; the page, when it is whole, as if it had
- * come in one message: the caller's to free.  Each is asked for when the one before has come: so
- * neither a queue nor a slow uplink is ever full of them, and whatever is urgent goes in
- * between. */
-static struct inbound *take_piece(struct asking *asking, const struct session_page *page)
-{
-	if (page->piece_from != asking->pieces.size)
-		return NULL; /* it came before */
-	asking->moved_ms = engine_now(asking->engine);
-	/* All at once: a buffer that grows takes up to twice as much. */
-	if (!buffer_reserve(&asking->pieces, page->whole_bytes - page->piece_from) ||
-	    !buffer_append(&asking->pieces, page->piece))
-		engine_die(asking->engine, fault(ERR_NOMEM, "a page of %llu bytes",
-						 (unsigned long long)page->whole_bytes));
-	else if (asking->pieces.size < page->whole_bytes)
-		asking_say_fetch(asking, asking->came, 1, asking->pieces.size);
-	else
-		return take_whole(asking, page->whole_digest);
-	return NULL;
-}
-
 /* The page must be what was asked for next.  What did not fit into it is asked for again. */
 static bool fits(const struct asking *asking, const struct session_page *page)
 {
@@ -220,17 +181,9 @@ void ask_page(struct engine_peer *peer, struct inbound *inbound)
 	struct engine *engine = peer->engine;
 	struct asking *asking = engine->asking;
 	const struct session_page *page = &inbound->message.as.session_page;
-	struct inbound *whole;
 
 	if (!ask_is_for(engine, peer) || asking->session != page->session || !fits(asking, page))
 		return;
-	if (page->whole_bytes) {
-		whole = take_piece(asking, page);
-		if (whole)
-			ask_page(peer, whole);
-		inbound_free(whole);
-		return;
-	}
 	asking_note_page(asking, page);
 	if (asking->early.phase)
 		early_merge_page(asking, inbound);

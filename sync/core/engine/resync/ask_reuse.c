@@ -50,7 +50,7 @@ static enum err add_key(void *context, const struct staged_key *staged, struct a
 	uint64_t overlap = 0;
 	enum err e = asking_overlap(asking, entry->key, scratch, &overlap);
 
-	if (!e && (overlap != staged->overlap || entry->claim_count))
+	if (!e && overlap != staged->overlap)
 		e = asking_want(asking, entry->key);
 	if (!e && !key.exists)
 		e = early_merge_add(asking, entry->key);

@@ -60,7 +60,6 @@ void ask_end(struct engine *engine)
 	snapshot_free(asking->mine);
 	vector_fini(&asking->theirs);
 	arena_fini(&asking->arena);
-	buffer_fini(&asking->pieces);
 	buffer_fini(&asking->next_compare);
 	buffer_fini(&asking->reuse.cursor.next_key);
 	free(asking->reuse.list);

@@ -61,7 +61,6 @@ struct asking {
 	size_t came;  /* ... and of those */
 	size_t done;  /* ... and of those staged */
 	size_t late;
-	struct buffer pieces; /* of a page that no message holds */
 	int64_t moved_ms;
 	int64_t opened_ms;
 	int64_t resumed_ms; /* equals moved_ms until a resumed resync makes progress */
@@ -112,7 +111,7 @@ void asking_fetch(struct asking *asking);
 void asking_sort_left(struct asking *asking); /* the keys to request; removes duplicates */
 /* Moves the keys that are staged already to the front, and no longer counts their bytes. */
 enum err asking_put_outdated_first(struct asking *asking);
-void asking_say_fetch(struct asking *asking, size_t first, size_t count, size_t from_byte);
+void asking_say_fetch(struct asking *asking, size_t first, size_t count);
 /* Counts the page's keys as received. */
 void asking_note_page(struct asking *asking, const struct session_page *page);
 

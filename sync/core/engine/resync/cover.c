@@ -292,8 +292,8 @@ static void change(struct engine *engine)
 /* The peer has all that was written here, or there never was one, and no older scope is needed. */
 static bool may_change(const struct engine *engine)
 {
-	return !cover_is_mute(engine) && engine->rollback == ROLLBACK_NONE &&
-	       engine->show == SHOW_DONE && engine_is_silent(engine) &&
+	return !cover_is_mute(engine) && !engine->rolls_back && engine->show == SHOW_DONE &&
+	       engine_is_silent(engine) &&
 	       (!engine->record_count || !list_is_empty(&engine->peers));
 }
 

@@ -26,8 +26,7 @@ struct surveyed_dot {
 
 bool early_survey_is_plain(const struct entry *entry)
 {
-	return !entry->is_private && !entry->is_mismatch && !entry->claim_count &&
-	       !entry->touch_count;
+	return !entry->is_private && !entry->is_mismatch && !entry->touch_count;
 }
 
 enum err early_survey_add_new_dots(const struct asking *asking, const struct entry *entry,

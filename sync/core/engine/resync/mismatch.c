@@ -92,8 +92,7 @@ static bool is_checkable(const struct merge *merge, const struct mismatch_key *k
 	const struct engine *engine = merge->engine;
 	enum group group;
 
-	return !engine->cover.is_stale[merge->group] && !key->here.context->session &&
-	       !key->there.context->session &&
+	return !engine->cover.is_stale[merge->group] &&
 	       scope_has(engine->stamper->scope, key->entry->key, &group) &&
 	       !stamper_begins(engine->stamper, key->entry->key, key->row->meta);
 }
@@ -157,24 +156,21 @@ static enum err check_new(struct merge *merge, const struct mismatch_key *key,
 	return e ? e : merge_note(merge, NOTICE_MISMATCH, key->entry->key, held->why);
 }
 
-/* Among shared sites, an equal state at a third site settles nothing. */
 static enum err check_known(struct merge *merge, const struct mismatch_key *key,
 			    struct held_record *held, bool *ret_skips)
 {
 	static const struct vector none;
 	struct engine *engine = merge->engine;
-	bool is_party = mismatch_is_with(held, &merge->peer.site) ||
-			!engine->config.ledger.is_hub || !engine_has_controllers(engine);
 	bool is_new;
 	enum err e = has_new_write(merge, key, &is_new);
 
 	if (e)
 		return e;
-	if (!is_new && !(is_party && state_equal(key->here.state, key->there.state))) {
+	if (!is_new && !state_equal(key->here.state, key->there.state)) {
 		*ret_skips = true;
-		return is_party ? put_record(merge, key, held) : ERR_OK;
+		return put_record(merge, key, held);
 	}
-	if (is_new && is_party) { /* The write may rest on fields or a birth that are gone here. */
+	if (is_new) { /* The write may rest on fields or a birth that are gone here. */
 		*key->context = (struct context){.vector = &none};
 		e = state_merge(&key->here, &key->there, &merge->arena, key->merged);
 	}
@@ -193,7 +189,7 @@ enum err mismatch_merge(struct merge *merge, const struct mismatch_key *key, boo
 		e = held_record_get(stamper, merge->apply, key->entry->key, &held);
 	if (e || merge->group != GROUP_CORE)
 		return e;
-	/* A recovery, a readmission or a returned write has replaced a vector, and decides. */
+	/* A recovery, a readmission, a claim or a returned write has replaced a vector. */
 	if (key->here.context->vector != &merge->local ||
 	    key->there.context->vector != merge->sender)
 		return mismatch_of(&held) ? held_record_drop(stamper, merge->apply, key->entry->key)

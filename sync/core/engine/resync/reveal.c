@@ -95,8 +95,6 @@ static enum err load_entry(struct revealing *reveal, struct bytes key, size_t *r
 
 	if (e)
 		return e;
-	e = claims_copy(&staged.claims, &reveal->claims);
-	claims_fini(&staged.claims);
 	if (!e && reveal->record.rolls_back)
 		e = rollback_rewrites(batch->job.engine, key, reveal->record.from_hub, &rewrites);
 	batch->entries[rewrites ? batch->entry_count - ++*rewritten : batch->merged++] =
@@ -110,7 +108,6 @@ static enum err load_entries(struct revealing *reveal)
 	size_t count = choose_keys(reveal), rewritten = 0;
 	enum err e = ERR_OK;
 
-	claims_fini(&reveal->claims);
 	arena_fini(&batch->job.arena);
 	arena_init(&batch->job.arena, ARENA_BYTES);
 	batch->entry_count = count;
@@ -120,8 +117,6 @@ static enum err load_entries(struct revealing *reveal)
 		return fault(ERR_NOMEM, "%zu keys of a full resync", count);
 	for (size_t i = reveal->end - count; !e && i < reveal->end; i++)
 		e = load_entry(reveal, reveal->order.keys[i].key, &rewritten);
-	batch->merge.claims = reveal->claims.list;
-	batch->merge.claim_count = reveal->claims.count;
 	return e;
 }
 
@@ -236,8 +231,6 @@ static enum err merge_entries(struct merge_job *batch, struct space_apply *apply
 	if (!e)
 		e = merge_end(merge, is_last);
 	merge_fini(merge);
-	if (!e && batch->gains_claims)
-		e = claims_put(apply, &batch->known);
 	return e ? e : space_next_revision(apply);
 }
 
@@ -342,8 +335,6 @@ static void revealing_fini(struct job *job)
 	struct revealing *reveal = revealing_of(job);
 
 	merge_job_fini(job);
-	claims_fini(&reveal->claims);
-	claims_fini(&reveal->kept);
 	reveal_record_fini(&reveal->record);
 	reveal_order_fini(&reveal->order);
 }

@@ -85,7 +85,6 @@ enum err revealing_prepare_end(struct revealing *reveal)
 	struct merge_job *batch = &reveal->batch;
 	struct engine *engine = reveal->stage.engine;
 	bool recovers = recovery_is_due(engine, record->group) && is_current(reveal);
-	struct vector now = {0};
 	enum err e = engine_gain(engine, record->group, &record->vector, &batch->step.delta);
 
 	record->sets_barrier |= !is_current(reveal);
@@ -94,21 +93,13 @@ enum err revealing_prepare_end(struct revealing *reveal)
 				 record->cursor);
 	if (reveal->chain.revision)
 		peer_record_point(&batch->record, reveal->chain);
-	claims_fini(&reveal->kept);
 	if (!e && recovers) /* The records of the vector may have been lost. */
 		e = vector_merge(&batch->step.delta, &engine->recovery.own);
-	if (!e)
-		e = claims_copy(&batch->known, &reveal->kept);
-	if (!e)
-		e = engine_vector(engine, record->group, &now);
-	if (!e)
-		e = vector_merge(&now, &batch->step.delta);
 	/* No window may end inside the reveal, and a resumed one does not know where it began. */
-	if (!e)
-		reveal->folds = claims_prune(&reveal->kept, record->group, &now) ||
-				record->rolls_back || reveal->is_resumed || recovers;
-	vector_fini(&now);
-	return e;
+	reveal->folds = record->rolls_back || reveal->is_resumed || recovers;
+	return e ? e
+		 : claims_add_lost_writes(engine, record->group, &record->vector,
+					  &batch->step.delta);
 }
 
 /* --- on the writer ---------------------------------------------------------------------------- */
@@ -147,8 +138,6 @@ enum err revealing_write_end(struct revealing *reveal, struct space_apply *apply
 			  : clock_put_step(apply, group, step);
 	if (!e)
 		e = peer_record_put(apply, &reveal->batch.record);
-	if (!e && reveal->folds)
-		e = claims_put(apply, &reveal->kept);
 	if (!e && reveal->record.rolls_back)
 		e = rollback_put_done(engine, apply);
 	if (e || !is_current(reveal))
@@ -196,7 +185,6 @@ enum err revealing_ended(struct revealing *reveal, struct asking *asking)
 	if (e)
 		return e;
 	engine->clock_versions[group]++;
-	claims_move(&reveal->kept, &engine->claims);
 	if (reveal->record.rolls_back)
 		rollback_end(engine);
 	if (is_current(reveal)) {

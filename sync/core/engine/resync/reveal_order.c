@@ -103,7 +103,7 @@ static enum err add_key(void *context, const struct staged_key *staged, struct a
 	uint64_t overlap = 1;
 	enum err e = gate_read_row(loading->engine, entry->key, scratch, &row);
 
-	if (!e && !entry->meta.size && !entry->claim_count && !record->rolls_back)
+	if (!e && !entry->meta.size && !record->rolls_back)
 		e = stage_overlap(loading->engine, &row, &record->vector, scratch, &overlap);
 	if (!e && !overlap && !row.live)
 		e = held_record_read(&loading->engine->reader, entry->key, scratch, &held);

@@ -10,7 +10,6 @@
 
 struct revealing {
 	struct merge_job batch; /* the current commit */
-	struct claims claims;	/* that its entries name */
 	struct stage stage;
 	struct reveal_record record;
 	struct chain_point chain; /* of the peer's pinned revision */
@@ -23,7 +22,6 @@ struct revealing {
 	bool is_late;		  /* More keys have to be fetched first. */
 	bool is_committed;	  /* The record is durable, so the reveal must finish. */
 	bool is_resumed;	  /* An earlier engine began the reveal. */
-	struct claims kept;	  /* the claims that the new vector does not cover */
 	bool folds;		  /* The new vector becomes the base of the clock. */
 };
 

@@ -5,11 +5,9 @@
 #include "sync/core/engine/window/parts.h"
 #include "sync/core/ledger/held_record.h"
 
-#define ANSWER_PATIENCE_MS 10000 /* for a peer that may wait for this site's answer, too */
-
 /* --- the record ------------------------------------------------------------------------------- */
 
-/* It holds the revision that was restored; negative: a release up to 0.5.0 began its undoing. */
+/* It holds the restored revision of the last rollback that is complete. */
 
 enum err rollback_load(struct engine *engine)
 {
@@ -19,8 +17,7 @@ enum err rollback_load(struct engine *engine)
 	if (!store_rolls_back(engine->store) || !engine->stamper->has_identity)
 		return ERR_OK;
 	e = record_get_number(&engine->reader, record_named("rollback"), &done);
-	if (done != store_restored(engine->store))
-		engine->rollback = done < 0 ? ROLLBACK_BEGUN : ROLLBACK_DUE;
+	engine->rolls_back = done != store_restored(engine->store);
 	return e;
 }
 
@@ -33,33 +30,19 @@ enum err rollback_put_done(const struct engine *engine, struct space_apply *appl
 
 void rollback_end(struct engine *engine)
 {
-	engine->rollback = ROLLBACK_NONE;
+	engine->rolls_back = false;
 	list_for_each (node, &engine->peers)
 		container_of(node, struct engine_peer, node)->owes_introduction = true;
 }
 
 void rollback_cancel(struct engine *engine)
 {
-	engine->rollback = ROLLBACK_NONE;
+	engine->rolls_back = false;
 }
 
 bool rollback_is_due(const struct engine *engine, enum group group)
 {
-	return engine->rollback != ROLLBACK_NONE && group == GROUP_CORE;
-}
-
-bool rollback_is_mute(const struct engine *engine)
-{
-	return engine->rollback == ROLLBACK_BEGUN;
-}
-
-bool rollback_holds_answers(const struct engine *engine)
-{
-	const struct asking *asking = engine->asking;
-	bool is_stuck = asking && !asking->answer &&
-			engine_now(engine) - asking->moved_ms > ANSWER_PATIENCE_MS;
-
-	return rollback_is_mute(engine) && !is_stuck;
+	return engine->rolls_back && group == GROUP_CORE;
 }
 
 /* --- keys ------------------------------------------------------------------------------------- */
@@ -82,19 +65,12 @@ enum err rollback_rewrites(struct engine *engine, struct bytes key, bool from_hu
 	return e;
 }
 
-/* The claims are what the peer knows of the key beyond its vector: without them that would come
- * back. */
 enum err rollback_write(struct merge *merge, const struct entry *entry)
 {
-	uint64_t claims[CLAIMS_MAX];
 	struct decision decision = {
 		.key = entry->key,
 		.closes = {.all = true, .birth = true},
-		.claims = claims,
 	};
 
-	for (size_t i = 0; i < entry->claim_count && decision.claim_count < CLAIMS_MAX; i++)
-		if (claims_find(merge->known, entry->claims[i]))
-			claims[decision.claim_count++] = entry->claims[i];
 	return decide_anew(merge->engine, merge->apply, &decision);
 }

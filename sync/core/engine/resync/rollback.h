@@ -5,17 +5,13 @@
  * the operator restored on purpose (`kedge snapshot restore --policy rollback`) the backup wins:
  * the first comparison with a peer finds what differs, and this site writes each of those keys anew
  * as it has it, or deletes it where it has none.  Then it takes over the peer's vector, so that
- * these writes are later than all that the peer had.  The keys are fetched for their claims: what
- * the peer has of them from a comparison that has not ended is in no vector yet.  What others write
- * after that moment, or wrote without that peer having heard of it, is merged as ever.  So is a key
- * that waited for a person when the backup was taken: what its clients saw is not all that the
- * backup has of it, and the rest is not theirs to take away.  A receipt of fleet delivery is
- * rolled back even then.
+ * these writes are later than all that the peer had.  What others write after that moment, or wrote
+ * without that peer having heard of it, is merged as ever.  So is a key that waited for a person
+ * when the backup was taken: what its clients saw is not all that the backup has of it, and the
+ * rest is not theirs to take away.  A receipt of fleet delivery is rolled back even then.
  *
  * These writes are part of the reveal (reveal.h), so no peer receives one without the vector.
- * Releases up to 0.5.0 wrote them page by page.  If such a release has left a rollback unfinished,
- * no window and no answer leaves until it is done.  What travels towards this site alone, and
- * events, heal.
+ * What travels towards this site alone, and events, heal.
  *
  * Threads: the engine's; rollback_write() and rollback_put_done() are the writer's. */
 #ifndef SYNC_ENGINE_ROLLBACK_H
@@ -42,9 +38,5 @@ bool rollback_is_due(const struct engine *engine, enum group group);
 /* Decides whether a key that differs is written anew instead of being merged. */
 enum err rollback_rewrites(struct engine *engine, struct bytes key, bool from_hub,
 			   bool *ret_rewrites);
-/* No window may leave now. */
-bool rollback_is_mute(const struct engine *engine);
-/* The same for answers; not for ever, as two sites that both undo would wait for each other. */
-bool rollback_holds_answers(const struct engine *engine);
 
 #endif

@@ -38,17 +38,10 @@ static void note_beginning(struct snapshot *snapshot)
 	};
 }
 
-/* Neither a value nor a state, and no claim under which either is deleted.  Clients may still see a
- * value whose deletion is held. */
-static bool is_nothing(const struct snapshot *snapshot, const struct keys_row *row,
-		       const struct row_meta *meta)
+/* Neither a value nor a state.  Clients may still see a value whose deletion is held. */
+static bool is_nothing(const struct keys_row *row, const struct row_meta *meta)
 {
-	if ((row->live && !row->meta.size) || meta->state.size)
-		return false;
-	for (size_t i = 0; i < meta->claim_count; i++)
-		if (claims_find(&snapshot->counted, meta->claims[i]))
-			return false;
-	return true;
+	return !(row->live && !row->meta.size) && !meta->state.size;
 }
 
 static bool is_unmarked_loss(const struct snapshot *snapshot, const struct keys_row *row)
@@ -84,12 +77,12 @@ static enum err add_key(struct snapshot *snapshot, const struct keys_row *row, s
 		return e;
 	note_row(snapshot, row, meta.tag);
 	snapshot->has_lost_write |= row->is_lost && is_unmarked_loss(snapshot, row);
-	if (row->is_lost || is_nothing(snapshot, row, &meta) ||
+	if (row->is_lost || is_nothing(row, &meta) ||
 	    !rules_covers(snapshot->scope->view.rules, bytes_of_string(snapshot->namespaces),
 			  row->key))
 		return ERR_OK;
 	snapshot->live_bytes += row->key.size + meta.state.size + (row->live ? row->value.size : 0);
-	e = entry_hash(snapshot->engine, &snapshot->counted, &key, arena, &hash);
+	e = entry_hash(snapshot->engine, &key, arena, &hash);
 	if (!e && !arena_copy(&snapshot->arena, row->key, &kept))
 		e = fault(ERR_NOMEM, "the keys of a comparison");
 	return e ? e : sequence_add(&snapshot->sequence, kept, hash);
@@ -164,24 +157,6 @@ enum err snapshot_scan(struct snapshot *snapshot, struct scan_slice *slice)
 	return e;
 }
 
-/* A claim that one side's vector covers tells that side nothing, and the other has it with the
- * vector: if it made keys unequal, a comparison that breaks off would have to begin anew. */
-static enum err find_counted(struct snapshot *snapshot, const struct vector *other)
-{
-	struct vector both = {0};
-	enum err e = claims_copy(&snapshot->claims, &snapshot->counted);
-
-	if (e || !snapshot->counted.count)
-		return e;
-	e = vector_copy(&snapshot->vector, &both);
-	if (!e)
-		e = vector_merge(&both, other);
-	if (!e)
-		claims_prune(&snapshot->counted, snapshot->group, &both);
-	vector_fini(&both);
-	return e;
-}
-
 enum err snapshot_new(struct engine *engine, enum group group, const struct engine_peer *peer,
 		      const struct vector *other, struct snapshot **ret_snapshot)
 {
@@ -203,10 +178,6 @@ enum err snapshot_new(struct engine *engine, enum group group, const struct engi
 	if (!e)
 		e = vector_subtract(&snapshot->unreceived, other);
 	if (!e)
-		e = claims_copy(&engine->claims, &snapshot->claims);
-	if (!e)
-		e = find_counted(snapshot, other);
-	if (!e)
 		e = scope_copy(engine->stamper->scope, &snapshot->scope);
 	if (e)
 		snapshot_free(snapshot);
@@ -224,8 +195,6 @@ void snapshot_free(struct snapshot *snapshot)
 	sequence_fini(&snapshot->sequence);
 	vector_fini(&snapshot->vector);
 	vector_fini(&snapshot->unreceived);
-	claims_fini(&snapshot->claims);
-	claims_fini(&snapshot->counted);
 	arena_fini(&snapshot->arena);
 	free(snapshot);
 }

@@ -19,8 +19,6 @@ struct snapshot {
 	struct vector vector; /* at it */
 	struct scope *scope;
 	char namespaces[COVER_BYTES_MAX + 1]; /* that the peer replicates */
-	struct claims claims;		      /* that rows of the moment may name */
-	struct claims counted;		      /* of them: those that neither side's vector covers */
 	struct chain_point chain;	      /* its newest row, which may be a deletion */
 	struct arena arena;		      /* of the keys */
 	struct sequence sequence;

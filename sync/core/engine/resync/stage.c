@@ -89,8 +89,7 @@ bool stage_waits_for_room(struct engine_peer *peer, enum group group)
 /* --- records ---------------------------------------------------------------------------------- */
 
 /* A record has the date and the overlap as varints, and then a SessionPage with one entry. */
-enum err stage_encode(const struct staged_key *staged, const struct session_page *page,
-		      struct arena *arena, struct bytes *ret_value)
+enum err stage_encode(const struct staged_key *staged, struct arena *arena, struct bytes *ret_value)
 {
 	struct buffer buffer = BUFFER_INIT(PAGE_BYTES_MAX + KIB);
 	struct message message = {.kind = MESSAGE_SESSION_PAGE};
@@ -101,8 +100,6 @@ enum err stage_encode(const struct staged_key *staged, const struct session_page
 		.session = 1,
 		.entries = &entry,
 		.entry_count = 1,
-		.claims = page->claims,
-		.claim_count = entry.claim_count ? page->claim_count : 0,
 	};
 	if (wire_put_number(&buffer, (uint64_t)MAX(staged->fetched_ms, 0)) &&
 	    wire_put_number(&buffer, staged->overlap))
@@ -128,7 +125,6 @@ static enum err decode(struct bytes value, struct arena *arena, struct staged_ke
 	uint64_t fetched_ms;
 	enum err e;
 
-	staged->claims.count = 0;
 	if (!wire_take_number(&wire, INT64_MAX, &fetched_ms) ||
 	    !wire_take_number(&wire, UINT64_MAX, &staged->overlap))
 		return damaged();
@@ -140,10 +136,6 @@ static enum err decode(struct bytes value, struct arena *arena, struct staged_ke
 		staged->entry = page->entries[0];
 	else
 		e = damaged();
-	for (size_t i = 0; !e && i < page->claim_count; i++)
-		e = claims_add(&staged->claims, page->claims[i].id, &page->claims[i].vector);
-	if (e)
-		claims_fini(&staged->claims);
 	message_fini(&message);
 	return e;
 }
@@ -198,7 +190,6 @@ static bool visit(void *context, struct bytes name, struct bytes value)
 		scan->e = scan->fn(scan->context, &staged, &scan->scratch);
 	else if (!scan->e && !buffer_append(&scan->next_key, staged.entry.key))
 		scan->e = fault(ERR_NOMEM, "a staged key");
-	claims_fini(&staged.claims);
 	return !scan->e && !scan->next_key.size;
 }
 

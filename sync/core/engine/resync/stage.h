@@ -23,9 +23,8 @@ struct stage {
 
 struct staged_key {
 	struct entry entry;
-	struct claims claims; /* that the entry names */
-	uint64_t overlap;     /* stage_overlap(), when the entry was fetched */
-	int64_t fetched_ms;   /* the date of that */
+	uint64_t overlap;   /* stage_overlap(), when the entry was fetched */
+	int64_t fetched_ms; /* the date of that */
 };
 
 static inline struct record_name stage_record(const struct stage *stage, struct bytes key)
@@ -45,9 +44,9 @@ bool stage_fits(const struct stage *stage, size_t bytes);
 bool stage_waits_for_room(struct engine_peer *peer, enum group group);
 
 /* Encodes the record for one entry of a page, into the arena. */
-enum err stage_encode(const struct staged_key *staged, const struct session_page *page,
-		      struct arena *arena, struct bytes *ret_value);
-/* The entry is in the arena, and the caller ends the claims. */
+enum err stage_encode(const struct staged_key *staged, struct arena *arena,
+		      struct bytes *ret_value);
+/* The entry is in the arena. */
 enum err stage_get(const struct stage *stage, struct bytes key, struct arena *arena,
 		   struct staged_key *ret_staged);
 enum err stage_has(const struct stage *stage, struct bytes key, bool *ret_has);

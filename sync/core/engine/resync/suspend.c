@@ -14,9 +14,8 @@ bool suspension_begin(const struct engine_peer *peer, int64_t opened_ms,
 {
 	const struct engine *engine = peer->engine;
 
-	if (!engine_is_ready(engine) || !peer->is_ready || !peer->transfers.takes_segments ||
-	    peer->status.is_outdated || peer->has_copy ||
-	    engine_now(engine) - opened_ms < SUSPEND_AFTER_MS)
+	if (!engine_is_ready(engine) || !peer->is_ready || peer->status.is_outdated ||
+	    peer->has_copy || engine_now(engine) - opened_ms < SUSPEND_AFTER_MS)
 		return false;
 	*ret_suspension = suspension_of(peer);
 	return true;
@@ -49,7 +48,6 @@ void ask_suspend(struct engine_peer *peer)
 	}
 	asking->is_doubted = false;
 	asking->asked = asking->came;
-	asking->pieces.size = 0;
 	if (asking->compared.size) /* That round was not answered, and the buffer still has it. */
 		asking->next_compare.size = asking->compared.size;
 	asking->compared.size = 0;

@@ -60,7 +60,7 @@ void review_deletions(struct engine *engine);
 void review_carriers(struct engine *engine);
 /* On the writer: replaces the value of `old` as a client would.  An empty value deletes the key. */
 enum err review_store(struct open_key *open, const struct kv *old, struct bytes value);
-/* review_upgrade.c: the keys that an earlier release held. */
+/* old_data/held_keys.c: the keys that an earlier release held. */
 void review_upgrade(struct engine *engine);
 
 #endif

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* review_expiry.c - a hub deletes the Events and heartbeats of a machine that was replaced.
  *
- * Those of the connected machine are left to that machine, however old they are.  A site of release
- * 0.3.0 or earlier would list each deletion by the hub as pending. */
+ * Those of the connected machine are left to that machine, however old they are. */
 #include "sync/core/engine/apply/decide.h"
 #include "sync/core/engine/gate/ignore.h"
 #include "sync/core/engine/pass.h"

@@ -41,8 +41,7 @@ static const struct twin_cause of_delivery[DELIVERY_STATES] = {
 			     "The APIService was written before the hub was upgraded or restored."
 			     " To deliver it, change it, for example with an annotation."},
 	[DELIVERY_UNCONFIRMED] = {"not-confirmed",
-				  "The site has not confirmed the APIService yet. A site of release"
-				  " 0.4.0 or earlier creates it only after its upgrade."},
+				  "The site has not confirmed the APIService yet."},
 	[DELIVERY_REFUSED] = {"refused-by-site", "The site has its own APIService of this name, or"
 						 " encrypts APIServices. Manage it at the site."},
 };

@@ -42,7 +42,7 @@ void cutting_fini(struct cutting *cutting)
 
 int64_t cut_head(const struct engine *engine)
 {
-	if (!engine_is_ready(engine) || rollback_is_mute(engine) || cover_is_mute(engine) ||
+	if (!engine_is_ready(engine) || claims_hold_back(engine) || cover_is_mute(engine) ||
 	    client_wait_has(engine->store, CLIENT_WAIT_RECOVERY))
 		return 0;
 	return engine->running ? engine->cut_max : store_client_settled(engine->store);
@@ -197,8 +197,7 @@ static enum err add_entry(struct cutting *cutting, const struct touched_key *tou
 
 	key.kv.key = touched->key;
 	if (!e)
-		e = entry_make(cutting->engine, &cutting->engine->claims, &key, &cutting->arena,
-			       entry);
+		e = entry_make(cutting->engine, &key, &cutting->arena, entry);
 	if (!e && !was_overtaken(cutting, touched))
 		e = make_delta(cutting, entry);
 	if (e)
@@ -268,10 +267,6 @@ enum err cutting_add_entries(struct cutting *cutting)
 		return e;
 	if (cutting->window.entry_count)
 		e = add_unseen(cutting);
-	if (!e)
-		e = entry_claims(&cutting->engine->claims, cutting->window.entries,
-				 cutting->window.entry_count, &cutting->arena,
-				 &cutting->window.claims, &cutting->window.claim_count);
 	return e;
 }
 

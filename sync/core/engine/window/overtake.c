@@ -27,14 +27,14 @@ static bool may_be_heartbeat(const struct engine *engine, struct bytes key)
 	       mistake(&engine->config.ledger, MISTAKE_ANY_OVERTAKES);
 }
 
-bool overtake_is_allowed(struct engine *engine, const struct entry *entry, int64_t revision)
+static bool overtake_is_allowed(struct engine *engine, const struct entry *entry, int64_t revision)
 {
 	struct apply_row row;
 	struct arena arena;
 	bool is_renewal;
 
-	if (!entry->live || entry->is_delta || entry->claim_count ||
-	    entry_bytes(entry) > LEASE_BYTES_MAX || !may_be_heartbeat(engine, entry->key))
+	if (!entry->live || entry->is_delta || entry_bytes(entry) > LEASE_BYTES_MAX ||
+	    !may_be_heartbeat(engine, entry->key))
 		return false;
 	arena_init(&arena, KEY_ARENA_BYTES);
 	is_renewal = !space_key_at(&engine->reader, entry->key, revision, &arena, &row) &&
@@ -106,7 +106,7 @@ static bool overtakes(const struct overtaking *search, const struct touched_key 
 	arena_init(&arena, KEY_ARENA_BYTES);
 	e = space_key_at(&engine->reader, touched->key, touched->revision, &arena, &row);
 	row.kv.key = touched->key;
-	is_allowed = !e && !entry_make(engine, &engine->claims, &row, &arena, &entry) &&
+	is_allowed = !e && !entry_make(engine, &row, &arena, &entry) &&
 		     overtake_is_allowed(engine, &entry, search->push->acked);
 	arena_fini(&arena);
 	return is_allowed;

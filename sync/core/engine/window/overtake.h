@@ -8,9 +8,7 @@
  * is lost has no effect on the next one.
  *
  * Only the renewal of a Lease that the peer already has may overtake.  A new Lease, or one with a
- * new owner, could arrive before its Node, and a garbage collector would delete it.  The receiver
- * checks this too, because release 0.5.0 lets other puts overtake.  It ignores those, and the
- * regular windows bring them again.
+ * new owner, could arrive before its Node, and a garbage collector would delete it.
  *
  * Threads: the engine's thread. */
 #ifndef SYNC_ENGINE_OVERTAKE_H
@@ -20,7 +18,5 @@
 
 /* Call while a window of the group is being transferred. */
 void overtake_pump(struct engine_peer *peer, enum group group);
-/* Whether the entry only renews the Node's Lease as this server showed it at the revision. */
-bool overtake_is_allowed(struct engine *engine, const struct entry *entry, int64_t revision);
 
 #endif

@@ -6,7 +6,6 @@
  * was merged already changes nothing. */
 #include "sync/core/engine/apply/merge_job.h"
 #include "sync/core/engine/incarnation/proofs.h"
-#include "sync/core/engine/window/overtake.h"
 #include "sync/core/engine/window/parts.h"
 
 #define PROGRESS_MS 1000
@@ -105,7 +104,6 @@ static void window_done(struct job *base, enum err e)
 		peer->status.cursor[window->group] = window->to;
 		peer->status.windows_received++;
 		reserve_note_window(peer, window->group);
-		peer->pulls[window->group].has_advanced |= window->to > window->from;
 		pull_ack(peer, window->group);
 	}
 }
@@ -220,8 +218,6 @@ static struct merge_job *new_job(struct engine_peer *peer, struct inbound *inbou
 	job->is_first = !begin && !window->overtakes;
 	for (size_t i = end; job->is_first && i < window->entry_count; i++)
 		reserve_count_entry(&job->later, &window->entries[i]);
-	job->merge.claims = window->claims;
-	job->merge.claim_count = window->claim_count;
 	job->job.steps.prepare = prepare;
 	job->job.steps.done = window_done;
 	return job;
@@ -295,14 +291,8 @@ static void add_window(struct engine_peer *peer, struct inbound *inbound)
 static void add_overtaking(struct engine_peer *peer, struct inbound *inbound)
 {
 	struct window *window = &inbound->message.as.window;
-	struct engine *engine = peer->engine;
-	size_t count = 0, each;
+	size_t each = peer->engine->config.one_change ? 1 : window->entry_count;
 
-	for (size_t i = 0; i < window->entry_count; i++)
-		if (overtake_is_allowed(engine, &window->entries[i], store_settled(engine->store)))
-			window->entries[count++] = window->entries[i];
-	window->entry_count = count;
-	each = engine->config.one_change ? 1 : count;
 	for (size_t i = 0; i < window->entry_count; i += each)
 		if (!add_job(peer, window, new_job(peer, inbound, i, i + each)))
 			return;

@@ -23,7 +23,6 @@ struct pull {	       /* what we take from the peer's log */
 	uint32_t stream, number;
 	struct vector ours; /* what we told it of our own */
 	int64_t acked_ms;   /* when we did */
-	bool has_advanced;  /* a window has moved the cursor on this connection */
 
 	int64_t resync_pause_ms; /* after the latest resync, if that has failed */
 	int64_t resync_due_ms;	 /* the end of that pause */

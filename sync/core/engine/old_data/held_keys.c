@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* review_upgrade.c - decides again on the keys that release 0.3.0 or earlier held.
+/* held_keys.c - decides again on the keys that release 0.3.0 or earlier held.
  *
  * Those releases hold the backup of k3s's bootstrap data at a hub, and list Events and heartbeats
  * as pending.  An upgrade does not change the hash of the rules, so show.c does not visit these
