@@ -25,7 +25,6 @@
 	X(STEP_BACK, 7, "step-back", "a site that changes its stage gets an older revision") \
 	X(REMEMBERED, 8, "remembered", "a stage that passed once counts as complete") \
 	X(NO_CHECK, 8, "no-check", "a site is ready before it has looked for held changes") \
-	X(OLD_COUNT, 8, "old-count", "the first health report after an answer counts as a check") \
 	X(RECREATE_BY_UID, 9, "recreate-by-uid", "a new UID at the fleet recreates an object") \
 	X(RECREATE_UNAPPROVED, 10, "recreate-unapproved", "a recreation needs no approval") \
 	X(NO_DOWNLOAD, 11, "no-download", "a site switches as soon as its holders exist") \

@@ -70,7 +70,7 @@ bool control_check_definition(struct site_lookup *lookup, struct definition_cach
 		      find_version(cache->at_site, resource));
 	if (!is_defined && slice_is(change->key, UPGRADE_KEY))
 		message_set(ret_message, "The site does not allow upgrades from the hub. On each "
-					 "of its machines, install kedge 0.6.0 or later, and run: "
+					 "of its machines, run: "
 					 "kedge setup k3s --upgrades URL --upgrade-key FILE");
 	else if (!is_defined)
 		message_set(ret_message,

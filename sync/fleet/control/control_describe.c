@@ -46,13 +46,9 @@ static void describe_progress(const struct site_slot *slot, char *message)
 			    "The health of %.*s is unknown, because the hub cannot decode it",
 			    BYTES_ARGS(control_first_marked(slot, MARK_UNKNOWN)));
 	else if (!(slot->all_marks & MARK_PROGRESSING) && !receipt_is_checked(&slot->receipt))
-		message_set(
-			message,
-			"The site has not reported %s whether it holds delivered changes%s", when,
-			slot->site->is_disconnected
-				? ", and is disconnected"
-				: ". A site of release 0.3.0 or earlier needs 30 s for that, and "
-				  "a hub of a later release");
+		message_set(message,
+			    "The site has not reported %s whether it holds delivered changes%s",
+			    when, slot->site->is_disconnected ? ", and is disconnected" : "");
 	else if (!(slot->all_marks & MARK_PROGRESSING) &&
 		 (slot->health.all_notes & NOTE_MAY_BE_STALE))
 		message_set(message, "The status of %.*s may still describe the previous revision",

@@ -239,12 +239,11 @@ static void add_write(const struct holder_survey *survey, struct txn_draft *draf
 		      const struct kv *old, struct bytes value)
 {
 	const struct site_delivery *delivery = survey->delivery;
-	size_t room = delivery->separates_revisions ? delivery->txn_objects_max : 1;
 
 	for (size_t i = 0; i < draft->put_count; i++)
 		if (bytes_equal(draft->puts[i].key, old->key))
 			return;
-	if (draft->put_count + draft->delete_count >= room ||
+	if (draft->put_count + draft->delete_count >= delivery->txn_objects_max ||
 	    draft->bytes > FLEET_TXN_BYTES_MAX / 2)
 		return;
 	txn_draft_require(draft, old->key, old->mod_revision);

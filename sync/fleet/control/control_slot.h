@@ -100,7 +100,6 @@ struct tracked_site {
 	bool has_held_changes;
 	bool has_held_at_hub;
 	bool allows_unencrypted;
-	bool separates_revisions;
 	bool needs_labels;
 	bool are_nodes_counted; /* No Node has changed since the next field was set. */
 	bool has_several_nodes;

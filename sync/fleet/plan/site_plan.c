@@ -317,32 +317,9 @@ static void add_outcome(const struct site_delivery *delivery, const struct site_
 		txn_draft_delete(&plan->txn, key);
 }
 
-/* The first segment of an object's key, and also the second if the first is an API group. */
-static struct bytes resource_of(struct bytes key)
-{
-	bool is_group = false;
-	size_t size = 0;
-
-	for (; size < key.size && (key.data[size] != '/' || is_group); size++)
-		is_group = key.data[size] != '/' && (is_group || key.data[size] == '.');
-	key.size = size;
-	return key;
-}
-
-/* The writes of a transaction share a resource version at an older site.  A watch that ends
- * between two of them resumes after that version, and never gets the second. */
-static bool repeats_resource(const struct site_change *first, const struct site_change *change)
-{
-	for (; first && first < change; first++)
-		if (bytes_equal(resource_of(first->key), resource_of(change->key)))
-			return true;
-	return false;
-}
-
 /* Adds changes until the transaction is full, and returns the index of the first that is left. */
 static size_t add_changes(const struct site_delivery *delivery, size_t from, struct site_plan *plan)
 {
-	const struct site_change *first_write = NULL;
 	size_t at = from;
 
 	assert(delivery->read_end <= delivery->changes.count);
@@ -360,11 +337,6 @@ static size_t add_changes(const struct site_delivery *delivery, size_t from, str
 		}
 		if (at > from && plan->txn.bytes + plan->saves.bytes + bytes > FLEET_TXN_BYTES_MAX)
 			break;
-		if (outcome.action != MERGE_KEEP && !delivery->separates_revisions &&
-		    repeats_resource(first_write, change))
-			break;
-		if (outcome.action != MERGE_KEEP && !first_write)
-			first_write = change;
 		add_outcome(delivery, change, &outcome, plan);
 		if (outcome.must_wait)
 			break;

@@ -56,9 +56,8 @@ struct site_delivery {
 	int64_t installed; /* the position in the hook log that the site once had, if it was read */
 	struct site_values values;
 	bool replaces_existing;
-	bool separates_revisions; /* the site gives each object its own resource version */
-	bool was_healthy;	  /* with the base */
-	uint32_t failed_job;	  /* the identity of one in the base, or 0 */
+	bool was_healthy;    /* with the base */
+	uint32_t failed_job; /* the identity of one in the base, or 0 */
 	struct receipt receipt;
 	struct kv stored_receipt;
 	struct site_changes changes;

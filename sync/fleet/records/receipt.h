@@ -42,7 +42,8 @@ struct receipt_images {
 	int64_t download_ms;		    /* when that began */
 };
 
-/* Release 0.5.0 delivers without updating these, so they count only for the delivery they name. */
+/* These count only for the delivery that the annotation noted-generation names.  A stored receipt
+ * can have the notes of an earlier delivery, if release 0.5.0 made its last one. */
 struct receipt_notes {
 	struct stability stability;
 	char good[REVISION_NAME_BYTES]; /* the last passed revision with which the site was ready */

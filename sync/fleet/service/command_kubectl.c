@@ -137,22 +137,19 @@ static bool may_repeat(const struct kubectl_run *run, bool is_waiting)
 static void explain(const struct kubectl_run *run, char *problem)
 {
 	if (has_reason(run, "NotFound"))
-		message_set(problem,
-			    "the API server does not serve " COMMAND_GROUP
-			    ". Check that the kubeconfig "
-			    "is the fleet's, and that kedge fleet serve is newer than 0.5.0");
+		message_set(problem, "the API server does not serve " COMMAND_GROUP
+				     ". Check that the kubeconfig is the fleet's");
 	else if (is_refused(run) || has_reason(run, "TooManyRequests"))
 		message_set(problem, "%s", strchr(run->error, ':') + 2);
 	else
-		message_set(
-			problem, "%.350s%s%s",
-			run->error[0] ? run->error : "kubectl has returned no result",
-			has_reason(run, "ServiceUnavailable")
-				? ". The fleet server must reach its store, and be newer than 0.5.0"
-				: "",
-			strcmp(run->call->command, "fleet status") != 0
-				? ". Check kedge fleet status before you try again"
-				: "");
+		message_set(problem, "%.350s%s%s",
+			    run->error[0] ? run->error : "kubectl has returned no result",
+			    has_reason(run, "ServiceUnavailable")
+				    ? ". The fleet server must reach its store"
+				    : "",
+			    strcmp(run->call->command, "fleet status") != 0
+				    ? ". Check kedge fleet status before you try again"
+				    : "");
 }
 
 struct command_result command_kubectl(const struct invocation *call, int64_t outage_ms)

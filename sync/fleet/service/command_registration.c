@@ -4,7 +4,6 @@
 #include "shim/base/log.h"
 #include "sync/core/object/object_json.h"
 #include "sync/core/rules/api_carrier.h"
-#include "sync/etcd/txn.h"
 #include "sync/fleet/layout.h"
 #include "sync/fleet/service/command_api.h"
 #include "sync/fleet/service/command_route.h"
@@ -26,9 +25,10 @@ static json_t *service(void)
 			 "localhost");
 }
 
-/* All API servers share this status.  One that cannot reach the API, such as that of an older fleet
- * server, would make it unavailable for all, and they would overwrite each other without a pause.
- * The second condition is invalid on purpose, so that validation refuses their updates. */
+/* All API servers share this status.  One that cannot reach the API, such as one with its own
+ * egress-selector-config-file, would make it unavailable for all, and they would overwrite each
+ * other without a pause.  The second condition is invalid on purpose, so that validation refuses
+ * their updates. */
 static json_t *pinned_status(void)
 {
 	return json_pack("{s[{ss ss ss ss} {ss ss}]}", "conditions", "type", "Available", "status",
@@ -93,15 +93,4 @@ void command_registration_update(struct command_registration *registration,
 		log_warn("fleet: cannot register the APIs for remote commands and twins",
 			 LOG_STRING("why", problem));
 	registration->is_failing = has_failed;
-}
-
-void command_registration_delete(struct etcd_client *etcd)
-{
-	const struct bytes key = BYTES_LITERAL(COMMANDS_KEY);
-	char problem[STORE_PROBLEM_BYTES];
-	struct etcd_txn_answer answer;
-
-	etcd_client_be_patient(etcd, &(struct etcd_patience){.call_ms = 2000, .again_ms = 1});
-	(void)etcd_txn(etcd, &(struct etcd_txn){.deletes = &key, .delete_count = 1}, NULL, &answer,
-		       problem);
 }

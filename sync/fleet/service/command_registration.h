@@ -2,10 +2,10 @@
 /* command_registration.h - the APIServices and the Service that make the fleet API server pass the
  * requests for commands.kedge.dev and twins.kedge.dev to its egress socket.
  *
- * Every API server that starts, and every fleet server that stops, deletes the APIService of the
- * commands, so it does not remain after a downgrade.  The other fleet servers write it again in
- * each round.  That of the twins is never deleted: a request in the gap would get the status 404,
- * which tells a client that its object does not exist.
+ * Every API server that starts deletes the APIService of the commands, so it does not remain if no
+ * fleet server serves them.  Those that do write it again in each round.  That of the twins is
+ * never deleted: a request in the gap would get the status 404, which tells a client that its
+ * object does not exist.
  * Threads: the main thread.  Errors: a failure is logged when it begins. */
 #ifndef SYNC_FLEET_SERVICE_COMMAND_REGISTRATION_H
 #define SYNC_FLEET_SERVICE_COMMAND_REGISTRATION_H
@@ -20,7 +20,5 @@ struct command_registration {
 /* Writes only an object that is missing or has been changed. */
 void command_registration_update(struct command_registration *registration,
 				 const struct apiserver *server);
-/* For a process that is about to exit; it shortens the client's timeouts. */
-void command_registration_delete(struct etcd_client *etcd);
 
 #endif

@@ -189,7 +189,6 @@ static int serve(struct fleet_service *fleet)
 		pause_ms = update_sites(fleet, &is_failing);
 		update_twins_and_metrics(fleet, controller_thread_success_s(fleet->controller));
 	}
-	command_registration_delete(fleet->server.hub.etcd);
 	return status;
 }
 

@@ -348,8 +348,7 @@ void invariants_note_answer(const struct sim_site *site, int placement)
 	if (history->confirmed[placement] == delivered)
 		return;
 	history->confirmed[placement] = delivered;
-	history->holds[placement] = site->is_old_release ? site_held_changes(site) > 0
-							 : site_holds_for(site, placement);
+	history->holds[placement] = site_holds_for(site, placement);
 	world.result->paths[PATH_HELD_DELIVERY] += history->holds[placement];
 }
 

@@ -193,7 +193,7 @@ void operator_write_site(const struct sim_site *site, struct site_model model)
 				  windows_annotation(model.window), "values.kedge.dev/CITY",
 				  json_sprintf("%d", model.city), "status", "state", state,
 				  "heldAtSite", (json_int_t)model.held, "conditions", "type",
-				  "Healthy", "status", site->is_old_release ? "Unknown" : "True"));
+				  "Healthy", "status", "True"));
 	json_decref(old);
 }
 

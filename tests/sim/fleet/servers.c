@@ -158,7 +158,6 @@ static void set_connected(struct sim_site *site, bool is_connected)
 	if (site->is_connected == is_connected)
 		return;
 	site->is_connected = is_connected;
-	site->reports = (struct held_reports){0};
 	if (is_connected) {
 		must(engine_connected(site->edge.engine, &site->edge.peer), "engine_connected");
 		must(engine_connected(site->twin.engine, &site->twin.peer), "engine_connected");

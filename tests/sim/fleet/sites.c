@@ -87,15 +87,9 @@ void site_reconcile(struct sim_site *site)
 
 void site_check_held_changes(struct sim_site *site)
 {
-	if (!site->is_connected || (world.has_faults && one_in(3)))
+	if (!site->is_connected || (world.has_faults && one_in(3) != site->checks_late))
 		return;
-	if (!site->is_old_release) {
-		held_check_at_site(&site->edge.held_check, site->edge.engine, site->edge.peer);
-	} else if (!site->is_stalled) {
-		held_check_at_hub(&site->twin.held_check, site->twin.engine, &site->reports,
-				  site->counted_held > 0);
-		site->counted_held = site_held_changes(site);
-	}
+	held_check_at_site(&site->edge.held_check, site->edge.engine, site->edge.peer);
 }
 
 /* --- people ----------------------------------------------------------------------------------- */

@@ -52,8 +52,7 @@ bool may_hold_delivery(const struct sim_site *site, int placement, const struct 
 {
 	const struct site_history *history = &histories[site->index];
 
-	return history->holds[placement] &&
-	       (site->is_old_release ? site_held_changes(site) : site_holds_for(site, placement)) &&
+	return history->holds[placement] && site_holds_for(site, placement) &&
 	       history->confirmed[placement] == receipt->delivered_generation;
 }
 

@@ -135,12 +135,11 @@ static void set_up(void)
 		world.sites[i].name = names[i];
 		world.sites[i].gates =
 			rules_gates(one_in(4) ? holding[below(2)] : world.rules, BYTES_LITERAL(""));
-		world.sites[i].is_old_release = one_in(3);
+		world.sites[i].checks_late = one_in(3);
 	}
-	if (world.plan->sought == FLEET_MISTAKE_NO_CHECK ||
-	    world.plan->sought == FLEET_MISTAKE_OLD_COUNT) {
+	if (world.plan->sought == FLEET_MISTAKE_NO_CHECK) {
 		world.sites[0].gates = rules_gates(holding[1], BYTES_LITERAL(""));
-		world.sites[0].is_old_release = true;
+		world.sites[0].checks_late = true;
 	}
 	servers_start();
 	steps_begin();

@@ -133,10 +133,8 @@ struct sim_site {
 	bool do_pods_fail;     /* Their replacement reports a failure. */
 	int minor;	       /* of its Kubernetes */
 	int64_t pods_ready_ms; /* Until then, a Pod of each main workload is being replaced. */
-	bool is_old_release;   /* It does not check its receipts, and reports an old count. */
-	int64_t counted_held;  /* what it counted just after its last report */
-	struct held_reports reports;
-	int64_t reconciled; /* the head at which the controller manager had nothing to do */
+	bool checks_late;      /* Its kedge skips most of its checks for held changes. */
+	int64_t reconciled;    /* the head at which the controller manager had nothing to do */
 };
 
 /* --- what the operator has declared ----------------------------------------------------------- */

@@ -79,6 +79,7 @@ static void a_partial_twin_is_not_ready_and_gets_no_objects(void **state)
 	assert_string_equal(status("sites.ready"), "2");
 }
 
+/* The profile no longer exists, but stored Site objects can have it. */
 static void a_shared_site_is_not_selected(void **state)
 {
 	(void)state;
@@ -481,17 +482,15 @@ static bool settings_share_a_revision(const char *registry)
 	       hub_find(JSON("%sconfigmaps/shop/b", registry)).mod_revision;
 }
 
-static void an_older_site_gets_one_object_of_a_resource_in_each_transaction(void **state)
+static void objects_of_one_resource_share_a_transaction(void **state)
 {
 	(void)state;
 	begin();
 	hub_put(FLEET_OBJECTS "namespaces/shop",
 		object_of("Namespace", FLEET_UID, "", "'spec':{}"));
 	put_setting(FLEET_OBJECTS, "0", "1");
-	put_berlin("'state':'InSync','conditions':[{'type':'Healthy','status':'True'}]");
 	assert_string_equal(settle(), "Complete");
 	assert_true(settings_share_a_revision(BERLIN));
-	assert_false(settings_share_a_revision(OSLO));
 }
 
 static void put_namespace(const char *registry, const char *annotation)
@@ -563,7 +562,7 @@ static void deliveries_wait_while_many_are_on_their_way(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(an_older_site_gets_one_object_of_a_resource_in_each_transaction),
+		cmocka_unit_test(objects_of_one_resource_share_a_transaction),
 		cmocka_unit_test(a_second_controller_finds_nothing_to_write),
 		cmocka_unit_test(a_site_that_does_not_answer_gets_no_objects),
 		cmocka_unit_test(a_partial_twin_is_not_ready_and_gets_no_objects),

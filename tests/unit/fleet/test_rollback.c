@@ -260,7 +260,7 @@ static void annotate_receipt(const char *name, const char *value)
 	hub_put(BERLIN RECEIPT_KEYS "shop", stored_edit_finish(&edit));
 }
 
-/* Release 0.5.0 delivers without updating the notes. */
+/* A stored receipt has such notes if release 0.5.0 made its last delivery. */
 static void the_good_revision_of_an_earlier_delivery_does_not_count(void **state)
 {
 	(void)state;
