@@ -13,6 +13,7 @@
 	X(TWO_OWNERS, 1, "two-owners", "an object of another Placement is delivered too") \
 	X(NO_CAS, 2, "no-cas", "an object is written without comparing its revision") \
 	X(OLD_ANSWER, 2, "old-answer", "a delivery begins after an answer of any age") \
+	X(EARLY_ANSWER, 2, "early-answer", "an answer from before a delivery was due counts") \
 	X(NO_ANSWER, 2, "no-answer", "a delivery begins before the site has answered") \
 	X(ANY_STAGE, 3, "any-stage", "every site gets the current revision") \
 	X(NO_FENCE, 3, "no-fence", "a delivery does not compare the rollout and the Placement") \

@@ -47,6 +47,14 @@ static bool take_room(struct stage_room *room, const struct site_slot *slot,
 	return true;
 }
 
+/* An answer shows only that the site was connected at that moment.  If no write can follow it now,
+ * the site is asked again later, because a delivery to a disconnected site ends as a failure. */
+static void discard_unused_answer(const struct fleet_controller *controller, struct site_slot *slot)
+{
+	if (receipt_is_answered(&slot->receipt) && control_is_due(controller, slot->retry_ms))
+		slot->early_answer = slot->receipt.generation;
+}
+
 /* Sites that have answered go first, so that their answers do not become old. */
 static void choose_sites(struct delivery_batch *batch)
 {
@@ -56,11 +64,12 @@ static void choose_sites(struct delivery_batch *batch)
 	struct stage_room room = batch->room;
 
 	for (size_t i = 0; i < placement->slot_count; i++) {
-		const struct site_slot *slot = placement->slots[i];
+		struct site_slot *slot = placement->slots[i];
 		const struct delivery_step step = control_step_of(batch->controller, slot);
 
-		if (step.action && counts[step.action] < CONTROL_BATCH &&
-		    take_room(&room, slot, &step))
+		if (!step.action)
+			discard_unused_answer(batch->controller, slot);
+		else if (counts[step.action] < CONTROL_BATCH && take_room(&room, slot, &step))
 			chosen[step.action][counts[step.action]++] = slot->site;
 	}
 	for (enum step_action action = STEP_RECORD; action != STEP_NONE; action--)

@@ -9,6 +9,18 @@
 #include "sync/fleet/control/control_upgrade.h"
 #include "sync/fleet/control/control_window.h"
 
+/* Continues the sentence about a delivery that the site has not confirmed. */
+static const char *explain_silence(const struct site_slot *slot)
+{
+	if (!slot->site->is_disconnected)
+		return slot->site->has_held_changes ? ", and has changes pending approval" : "";
+	if (slot->state != DELIVERY_FAILED)
+		return ", and is disconnected";
+	return ", and is disconnected. Check whether the revision has cut it off. If not, "
+	       "reconnect "
+	       "the site, or raise maxFailed to continue without it";
+}
+
 static void describe_progress(const struct site_slot *slot, char *message)
 {
 	bool has_failed = slot->all_marks & MARK_FAILED;
@@ -29,9 +41,7 @@ static void describe_progress(const struct site_slot *slot, char *message)
 			    when);
 	else if (!receipt_confirms(&slot->receipt, slot->receipt.revision))
 		message_set(message, "The site has not confirmed the delivery %s%s", when,
-			    slot->site->is_disconnected	   ? ", and is disconnected"
-			    : slot->site->has_held_changes ? ", and has changes pending approval"
-							   : "");
+			    explain_silence(slot));
 	else if (control_describe_jobs(slot, detail, message))
 		return;
 	else if (slot->has_failed && slot->stability.relapses >= RELAPSES_MAX)

@@ -83,10 +83,12 @@ struct site_slot {
 	int64_t fields;	      /* as in the receipt, but of the present values */
 	struct skipped_revision skipped;
 	struct slot_recovery recovery;
-	bool has_lost_values; /* see control_lost_values.h */
-	int64_t found_answer; /* the generation of an answer that may be from a backup */
-	bool may_continue;    /* an unfinished delivery is not one from a backup of the hub */
-	int64_t retry_ms;     /* nothing is written before this time */
+	bool has_lost_values;  /* see control_lost_values.h */
+	int64_t found_answer;  /* the generation of an answer that may be from a backup */
+	int64_t early_answer;  /* the generation of one that arrived before a write was due */
+	int64_t read_sequence; /* of the current release when the receipt was last read */
+	bool may_continue;     /* an unfinished delivery is not one from a backup of the hub */
+	int64_t retry_ms;      /* nothing is written before this time */
 	enum delivery_state state;
 	const char *label; /* the value for the Site's label; NULL: not known yet */
 };

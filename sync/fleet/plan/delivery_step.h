@@ -24,8 +24,9 @@ struct step_facts {
 	const struct receipt *receipt;
 	int stage;
 	bool is_disconnected, has_partial_twin, is_blocked;
-	bool backs_off;	     /* Its last write has just failed. */
-	bool is_failed;	     /* Its state is Failed. */
+	bool has_early_answer; /* Its last answer arrived before the write was due. */
+	bool backs_off;	       /* Its last write has just failed. */
+	bool is_failed;	       /* Its state is Failed. */
 	bool has_failed;     /* with the revision that it has, which need not be the current one */
 	bool needs_refresh;  /* of its ConfigMap `site`, of a missed hook, or after a reset */
 	bool needs_record;   /* Its receipt lacks a note. */

@@ -246,7 +246,9 @@ const char *receipt_latest(const struct receipt *receipt)
 
 void receipt_ask(struct receipt *receipt, int64_t now_ms)
 {
-	if (receipt_is_asked(receipt) && receipt->late_answers < RECEIPT_BACKOFF_MAX)
+	bool was_prompt = receipt_is_answered(receipt) && receipt_is_fresh(receipt, now_ms);
+
+	if (receipt_is_asked(receipt) && !was_prompt && receipt->late_answers < RECEIPT_BACKOFF_MAX)
 		receipt->late_answers++;
 	/* After a restore of the hub, the site may have answered a higher generation. */
 	if (receipt->generation < receipt->observed && receipt->observed < INT64_MAX / 2)

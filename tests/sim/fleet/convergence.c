@@ -236,11 +236,7 @@ static void roll_out_without_one_site(void)
 {
 	struct sim_site *absent = &world.sites[world.site_count - 1];
 	struct sim_object object = fleet_object(WEB);
-	struct receipt answer = end_receipt(&absent->twin, catalog[WEB].placement);
 
-	/* With a fresh answer, the controller would deliver and take silence for a failure. */
-	if (receipt_is_answered(&answer))
-		world_tick(((int64_t)RECEIPT_FRESH_MS << answer.late_answers) + CLOCK_SKEW_MS);
 	world_trace("  %s is disconnected", absent->name);
 	absent->is_cut = true;
 	object.fields[0] = GOOD_VALUES + 1;

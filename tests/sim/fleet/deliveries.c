@@ -30,6 +30,17 @@ static void check_answer(const struct delivery *delivery)
 		delivery_fail(delivery, "F2", "has only an old answer", "");
 }
 
+/* A site that was disconnected before a release must not get it, and then count as failed. */
+static void check_answer_follows_release(const struct delivery *delivery)
+{
+	const struct receipt *answered =
+		&world.model.answered_at_release[delivery->site->index][delivery->placement];
+
+	if (delivery->before.generation == answered->generation &&
+	    delivery->before.asked_ms == answered->asked_ms)
+		delivery_fail(delivery, "F2", "has only an answer from before the release", "");
+}
+
 /* The delivery brings the current revision to a stage that has not passed it. */
 static void check_turn(const struct delivery *delivery, const struct rollout *rollout, int stage)
 {
@@ -156,6 +167,7 @@ static void check_beginning(const struct delivery *delivery)
 	if (is_reset(delivery) && !history->may_reset[delivery->placement])
 		delivery_fail(delivery, "local", "resets without a request", "");
 	check_answer(delivery);
+	check_answer_follows_release(delivery);
 	rollbacks_check_beginning(delivery);
 	if (delivery->name[0]) {
 		check_stage(delivery);

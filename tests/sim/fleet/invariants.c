@@ -71,6 +71,12 @@ static void note_release(int placement, const struct rollout *rollout)
 	world.model.approved_removals[placement][0] = 0;
 	world.model.is_stage_approved[placement] = false;
 	world.model.released_ms[placement] = world.now_ms;
+	EACH_SITE (site) {
+		struct receipt receipt = end_receipt(&site->twin, placement);
+
+		world.model.answered_at_release[site->index][placement] =
+			receipt.observed >= receipt.generation ? receipt : (struct receipt){0};
+	}
 }
 
 static void check_soak(const struct sim_controller *controller, int placement, const char *revision)

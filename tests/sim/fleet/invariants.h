@@ -2,7 +2,8 @@
 /* invariants.h - judges every transaction of a controller, just before the hub applies it.
  *
  * F1  An object has at most one Placement.
- * F2  A twin is changed only by compare-and-swap, and a change begins only after a fresh answer.
+ * F2  A twin is changed only by compare-and-swap, and a change begins only after a fresh answer
+ *     that has arrived since the last release.
  * F3  A site gets only revisions that its stage allows at that moment.
  * F4  The receipt names the revision that the objects were merged with.
  * F5  Repeating a step changes nothing, and two controllers give the result of one.

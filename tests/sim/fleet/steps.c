@@ -366,6 +366,7 @@ static int weights[KINDS], total_weight;
 static void (*const revealing[FLEET_MISTAKE_COUNT + 1])(void) = {
 	[FLEET_MISTAKE_TWO_OWNERS] = move_object,
 	[FLEET_MISTAKE_NO_CAS] = change_object,
+	[FLEET_MISTAKE_EARLY_ANSWER] = change_object,
 	[FLEET_MISTAKE_NO_FENCE] = change_object,
 	[FLEET_MISTAKE_NO_RESTART] = lose_release_and_decide,
 	[FLEET_MISTAKE_PRUNE_UNAPPROVED] = delete_object,

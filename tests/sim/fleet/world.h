@@ -182,6 +182,8 @@ struct hub_model {
 	int64_t held_sequence[PLACEMENTS];	  /* the last release that needs that decision */
 	int64_t values_ms[SITES_MAX][PLACEMENTS]; /* of the last delivery that changed values */
 	int64_t released_ms[PLACEMENTS];
+	/* Each twin's receipt at the last release, if the site had answered it by then. */
+	struct receipt answered_at_release[SITES_MAX][PLACEMENTS];
 	int release[PLACEMENTS];	   /* the number of the current one */
 	int passed_release[PLACEMENTS][3]; /* by stage_slot() */
 	int64_t passed_ms[PLACEMENTS][3];  /* likewise */

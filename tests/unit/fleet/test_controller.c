@@ -493,6 +493,25 @@ static void objects_of_one_resource_share_a_transaction(void **state)
 	assert_true(settings_share_a_revision(BERLIN));
 }
 
+/* The Site object still shows berlin as connected when the cause of the block ends. */
+static void a_site_that_disconnects_after_an_unused_answer_does_not_fail(void **state)
+{
+	(void)state;
+	begin();
+	put_setting(BERLIN, "a", "local");
+	settle();
+	assert_contains(site_summary("berlin"), "Blocked");
+	hub.disconnected = BERLIN;
+	put_placement("shop", "'siteSelector':{},'existing':'Replace','progressDeadline':'20s'");
+	hub_run(60);
+	assert_string_equal(setting_at(BERLIN), "local");
+	assert_contains(site_summary("berlin"), "Away");
+	assert_string_equal(status("phase"), "Complete");
+	hub.disconnected = NULL;
+	settle();
+	assert_string_equal(setting_at(BERLIN), "1");
+}
+
 static void put_namespace(const char *registry, const char *annotation)
 {
 	hub_put(TEXT("%snamespaces/shop", registry),
@@ -567,6 +586,7 @@ int main(void)
 		cmocka_unit_test(a_site_that_does_not_answer_gets_no_objects),
 		cmocka_unit_test(a_partial_twin_is_not_ready_and_gets_no_objects),
 		cmocka_unit_test(a_shared_site_is_not_selected),
+		cmocka_unit_test(a_site_that_disconnects_after_an_unused_answer_does_not_fail),
 		cmocka_unit_test(a_replaced_local_change_is_reported_and_can_be_recovered),
 		cmocka_unit_test(deleting_many_objects_needs_approval),
 		cmocka_unit_test(a_new_cluster_ip_needs_approval),

@@ -75,9 +75,20 @@ static void an_answer_counts_longer_for_a_site_that_was_late(void **state)
 	assert_true(receipt_is_answered(&receipt));
 	assert_true(receipt_is_fresh(&receipt, NOW_MS + RECEIPT_FRESH_MS));
 	assert_false(receipt_is_fresh(&receipt, NOW_MS + 2 * RECEIPT_FRESH_MS));
-	receipt_ask(&receipt, NOW_MS);
+	receipt_ask(&receipt, NOW_MS + 2 * RECEIPT_FRESH_MS);
 	assert_false(receipt_is_answered(&receipt));
-	assert_true(receipt_is_fresh(&receipt, NOW_MS + 2 * RECEIPT_FRESH_MS));
+	assert_true(receipt_is_fresh(&receipt, NOW_MS + 4 * RECEIPT_FRESH_MS));
+}
+
+static void a_repeated_question_does_not_make_a_prompt_answer_late(void **state)
+{
+	struct receipt receipt = {0};
+
+	(void)state;
+	receipt_ask(&receipt, NOW_MS);
+	receipt.observed = receipt.generation;
+	receipt_ask(&receipt, NOW_MS + RECEIPT_FRESH_MS);
+	assert_int_equal(receipt.late_answers, 0);
 }
 
 static void an_answer_from_before_a_restore_answers_no_new_question(void **state)
@@ -209,6 +220,7 @@ int main(void)
 		cmocka_unit_test(a_receipt_is_read_as_it_was_written),
 		cmocka_unit_test(a_value_that_the_controller_did_not_write_is_no_receipt),
 		cmocka_unit_test(an_answer_counts_longer_for_a_site_that_was_late),
+		cmocka_unit_test(a_repeated_question_does_not_make_a_prompt_answer_late),
 		cmocka_unit_test(an_answer_from_before_a_restore_answers_no_new_question),
 		cmocka_unit_test(silence_before_a_delivery_is_no_failure),
 		cmocka_unit_test(silence_after_a_delivery_fails_at_the_deadline),
