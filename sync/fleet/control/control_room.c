@@ -22,6 +22,16 @@ static bool is_hub_busy(const struct fleet_controller *controller,
 	return transfers >= TRANSFERS_MAX;
 }
 
+/* A site that must be asked again takes no place, because it would wait for its own. */
+static bool has_open_question(const struct site_slot *slot, int64_t now_ms)
+{
+	const struct receipt *receipt = &slot->receipt;
+
+	return receipt_is_asked(receipt) && receipt_is_fresh(receipt, now_ms) &&
+	       receipt->generation != slot->early_answer &&
+	       receipt->generation != slot->found_answer;
+}
+
 struct stage_room control_find_room(const struct fleet_controller *controller,
 				    const struct tracked_placement *placement)
 {
@@ -40,8 +50,7 @@ struct stage_room control_find_room(const struct fleet_controller *controller,
 		const struct site_slot *slot = placement->slots[i];
 
 		if (slot->stage != PLACEMENT_NO_STAGE && slot->state == DELIVERY_WAITING &&
-		    receipt_is_asked(&slot->receipt) &&
-		    receipt_is_fresh(&slot->receipt, controller->now_ms))
+		    has_open_question(slot, controller->now_ms))
 			room.asks[slot->stage]--;
 		/* Its rebase may show that the site is in the middle of this release. */
 		if (slot->recovery.can_rebase && slot->state == DELIVERY_WAITING)

@@ -186,10 +186,9 @@ static enum step_action ask_or_write(const struct step_facts *facts)
 		return STEP_ASK;
 	if (!receipt_is_answered(receipt))
 		return fleet_mistake(NO_ANSWER) ? STEP_WRITE : STEP_NONE;
-	if (fleet_mistake(OLD_ANSWER))
-		return STEP_WRITE;
-	if (!receipt_is_fresh(receipt, facts->now_ms) ||
-	    (facts->has_early_answer && !fleet_mistake(EARLY_ANSWER)))
+	if (!receipt_is_fresh(receipt, facts->now_ms) && !fleet_mistake(OLD_ANSWER))
+		return STEP_ASK;
+	if (facts->has_early_answer && !fleet_mistake(EARLY_ANSWER))
 		return STEP_ASK;
 	return facts->is_disconnected ? STEP_NONE : STEP_WRITE;
 }
