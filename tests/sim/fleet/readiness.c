@@ -6,8 +6,38 @@
 #include "tests/sim/fleet/stages.h"
 
 #define RELAPSES_TO_FAIL 3
+#define PAST_MAX 128
 
 static struct readiness records[SITES_MAX][PLACEMENTS];
+
+/* The records of earlier deliveries with relapses.  A restore can bring their receipts back. */
+static struct past_records {
+	struct readiness list[PAST_MAX];
+	int count;
+} past_records[SITES_MAX][PLACEMENTS];
+
+static bool is_same_delivery(const struct receipt *a, const struct receipt *b)
+{
+	return a->delivered_generation == b->delivered_generation &&
+	       a->delivered_ms == b->delivered_ms;
+}
+
+static void remember(struct past_records *past, const struct readiness *record)
+{
+	if (!record->relapses)
+		return;
+	if (past->count == PAST_MAX)
+		world_fail("host", "there are too many deliveries with relapses");
+	past->list[past->count++] = *record;
+}
+
+static int recall_relapses(const struct past_records *past, const struct receipt *receipt)
+{
+	for (int i = past->count; i--;)
+		if (is_same_delivery(&past->list[i].receipt, receipt))
+			return past->list[i].relapses;
+	return 0;
+}
 
 /* A rebase dates the receipt anew without a delivery, so the site's readiness still counts. */
 static bool was_ready_before_rebase(const struct sim_site *site, const struct readiness *record,
@@ -25,16 +55,12 @@ static void examine(const struct sim_site *site, int placement)
 	struct receipt receipt = end_receipt(&site->twin, placement);
 	enum sim_health health = HEALTH_PROGRESSING;
 
-	if (receipt.delivered_generation != record->receipt.delivered_generation ||
-	    receipt.delivered_ms != record->receipt.delivered_ms) {
+	if (!is_same_delivery(&receipt, &record->receipt)) {
+		struct past_records *past = &past_records[site->index][placement];
 		bool was_ready = was_ready_before_rebase(site, record, &receipt);
-		int relapses = was_ready ? record->relapses : 0;
+		int relapses = was_ready ? record->relapses : recall_relapses(past, &receipt);
 
-		/* After a restore of the hub, the site sends back a receipt that has relapses.  A
-		 * new delivery differs from it in that the site has not answered yet. */
-		if (receipt.observed >= receipt.delivered_generation &&
-		    receipt.notes.stability.relapses > relapses)
-			relapses = (int)receipt.notes.stability.relapses;
+		remember(past, record);
 		*record = (struct readiness){
 			.changed_ms = world.now_ms, .was_ready = was_ready, .relapses = relapses};
 	}
@@ -137,14 +163,8 @@ void readiness_note_hub_restore(void)
 	for (int i = 0; i < CONTROLLERS; i++)
 		readiness_note_start(&world.controllers[i]);
 	EACH_SITE (site)
-		for (int i = 0; i < PLACEMENTS; i++) {
-			struct readiness *record = &records[site->index][i];
-
+		for (int i = 0; i < PLACEMENTS; i++)
 			examine(site, i);
-			/* An earlier receipt comes back with the relapses that it has counted. */
-			if (!record->relapses)
-				record->relapses = (int)record->receipt.notes.stability.relapses;
-		}
 }
 
 void readiness_check_failure(const struct sim_controller *controller, const struct sim_site *site,

@@ -10,7 +10,7 @@ struct readiness {
 	enum sim_health health;
 	int64_t changed_ms; /* when the site last became ready, or stopped being so */
 	bool was_ready;
-	int relapses;
+	int relapses; /* as the twin has shown them; never taken from the receipt */
 	/* A controller can miss a short state, but not one in which it was idle. */
 	bool was_seen_ready[CONTROLLERS];
 	int64_t seen_crash_ms[CONTROLLERS];
