@@ -11,6 +11,8 @@
 #include "sync/fleet/control/control_removals.h"
 #include "sync/fleet/control/control_rollback.h"
 #include "sync/fleet/control/control_upgrade.h"
+#include "sync/fleet/mistakes.h"
+#include "sync/fleet/objects/object_kind.h"
 
 struct site_delivery control_delivery(const struct fleet_controller *controller,
 				      const struct site_slot *slot, const struct site_view *view)
@@ -28,6 +30,15 @@ struct site_delivery control_delivery(const struct fleet_controller *controller,
 		.txn_objects_max = controller->config.txn_objects_max,
 		.now_ms = controller->now_ms,
 	};
+}
+
+/* The base has the object only for its deletion, but a later release has added it again. */
+static bool has_returned(const struct site_delivery *delivery, const struct site_change *change)
+{
+	return delivery->recovering && change->old && change->new &&
+	       change->old->hash != change->new->hash &&
+	       !object_kind_has(change->key, KIND_RUNS_ONCE) &&
+	       !revision_find(delivery->recovering, change->key) && !fleet_mistake(LOST_VALUE);
 }
 
 static bool read_twins(struct fleet_controller *controller, struct workspace *work,
@@ -58,6 +69,7 @@ static bool read_twins(struct fleet_controller *controller, struct workspace *wo
 		changes[i].is_recovery = delivery->recovering && changes[i].new &&
 					 (changes[i].new->facts.is_hook ||
 					  revision_find(delivery->recovering, changes[i].key));
+		changes[i].has_returned = has_returned(delivery, &changes[i]);
 		changes[i].is_foreign =
 			control_is_foreign(controller, slot->placement, &changes[i]);
 		/* An object that comes from another Placement is updated from that version. */

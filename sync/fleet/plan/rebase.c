@@ -281,6 +281,19 @@ static bool site_has(const struct rebase *rebase, const struct revision_object *
 	return twin_has(rebase->work, object, twin);
 }
 
+/* Adds an object that the release drops, so that the next delivery deletes it.  A lost release may
+ * have changed it.  It then gets another hash, so that a delivery does not skip it as unchanged if
+ * the object returns first. */
+static void add_dropped(const struct rebase *rebase, struct revision_object object,
+			struct fleet_revision *base)
+{
+	bool is_known = !rebase->receipt->applying[0] && is_former_applied(rebase);
+
+	if (!is_known && !object_kind_has(object.key, KIND_RUNS_ONCE) && !fleet_mistake(LOST_VALUE))
+		object.hash++;
+	revision_add(base, &object);
+}
+
 struct fleet_revision rebase_base(const struct rebase *rebase)
 {
 	const struct fleet_revision *onto = rebase->onto, *former = rebase->former;
@@ -300,11 +313,10 @@ struct fleet_revision rebase_base(const struct rebase *rebase)
 				 twin_has(rebase->work, old, rebase->twins[i].value)))
 			revision_add(&base, old);
 	}
-	/* The next delivery deletes these. */
 	if (!is_finished || rebase->receipt->recovering || !rebase_has_content(rebase, onto))
 		for (size_t i = 0; i < former->count; i++)
 			if (!revision_find(onto, former->objects[i].key))
-				revision_add(&base, &former->objects[i]);
+				add_dropped(rebase, former->objects[i], &base);
 	return revision_finish(base);
 }
 

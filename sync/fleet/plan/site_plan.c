@@ -199,6 +199,11 @@ static struct merge_outcome decide(struct workspace *work, const struct site_del
 		return (struct merge_outcome){.action = MERGE_KEEP};
 	if (change->expanded.size)
 		return (struct merge_outcome){.action = MERGE_PUT, .value = change->expanded};
+	/* A merge with the outdated base would keep the values of a lost release as local ones. */
+	if (change->has_returned) {
+		request.before = BYTES_LITERAL("");
+		request.is_recovery = true;
+	}
 	if (fleet_mistake(RECREATE_BY_UID) && change->old && change->new &&
 	    change->old->facts.identity != change->new->facts.identity)
 		request.twin = BYTES_LITERAL("");

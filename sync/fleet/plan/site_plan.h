@@ -30,6 +30,7 @@ struct site_change {
 	struct bytes expanded; /* the twin's claim with its new size, or empty */
 	bool is_foreign;       /* the object is left alone, usually for another Placement */
 	bool is_recovery;      /* a lost release may have delivered the twin */
+	bool has_returned;     /* the release of a rebase dropped it, so `before` may be outdated */
 	bool may_recreate;     /* an approval covers the deletion of the object */
 	bool orphans;	       /* a deletion keeps the dependents */
 };

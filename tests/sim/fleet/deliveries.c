@@ -241,6 +241,9 @@ static void check_object(const struct delivery *delivery, int index, struct byte
 	const struct sim_object *base = &delivery->base->objects[index];
 	const struct sim_object *target = &delivery->target->objects[index];
 	bool is_deleted = old.exists && (strcmp(old.uid, new.uid) != 0 || new.is_terminating);
+	bool has_base =
+		base->exists &&
+		!(target->exists && awaits_deletion(&delivery->before, delivery->placement, index));
 	const char *key = catalog[index].key;
 
 	world_trace("      %s: %d,%d -> %d,%d%s", key, old.fields[0], old.fields[1], new.fields[0],
@@ -263,14 +266,14 @@ static void check_object(const struct delivery *delivery, int index, struct byte
 	for (int i = 0; i < FIELDS && old.exists; i++) {
 		bool changes = is_deleted || old.fields[i] != new.fields[i];
 
-		if (changes && !is_deleted && !is_reset(delivery) && base->exists &&
+		if (changes && !is_deleted && !is_reset(delivery) && has_base &&
 		    base->fields[i] == target->fields[i])
 			delivery_fail(delivery, "F6", "changes an unchanged field of ", key);
 		if (!changes || old.fields[i] < FIRST_LOCAL_VALUE)
 			continue;
 		if (!saves(delivery->txn, stored))
 			delivery_fail(delivery, "local", "does not save the local change of ", key);
-		if (old.is_site_owned && base->exists && !is_reset(delivery))
+		if (old.is_site_owned && has_base && !is_reset(delivery))
 			delivery_fail(delivery, "local", "ignores owner=site on ", key);
 		count_path(PATH_REPLACED);
 	}

@@ -135,3 +135,14 @@ bool is_lost(int placement, const struct receipt *receipt)
 			return true;
 	return false;
 }
+
+bool awaits_deletion(const struct receipt *receipt, int placement, int index)
+{
+	for (int i = 1; receipt->recovering && i <= world.model.release[placement]; i++) {
+		const struct release *release = &world.model.releases[placement][i];
+
+		if (release->sequence == receipt->recovering)
+			return !revision_named(release->name)->objects[index].exists;
+	}
+	return false;
+}

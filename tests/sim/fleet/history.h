@@ -51,5 +51,9 @@ int chart_version(const struct known_revision *revision);
 int release_number(int placement, int64_t sequence);
 /* Whether the receipt names a release that a restore of the hub has lost. */
 bool is_lost(int placement, const struct receipt *receipt);
+/* Whether the release of the site's rebase drops the object.  The base then has it only so that
+ * the next delivery deletes it, and says nothing about its values.  If the object returns instead,
+ * that delivery must replace them all. */
+bool awaits_deletion(const struct receipt *receipt, int placement, int index);
 
 #endif

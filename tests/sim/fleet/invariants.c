@@ -272,19 +272,6 @@ static bool must_be_pruned(const struct site_history *history, int placement, in
 	       !entry->is_movable && !history->has_lost_receipt;
 }
 
-/* If the release of a rebase drops an object, the base keeps it, so that the next delivery deletes
- * it.  The hub has lost the revision with the site's values, so the base has older ones. */
-static bool awaits_deletion(const struct receipt *receipt, int placement, int index)
-{
-	for (int i = 1; receipt->recovering && i <= world.model.release[placement]; i++) {
-		const struct release *release = &world.model.releases[placement][i];
-
-		if (release->sequence == receipt->recovering)
-			return !revision_named(release->name)->objects[index].exists;
-	}
-	return false;
-}
-
 static void check_receipt(const struct link_end *end, int placement)
 {
 	const struct site_history *history = &histories[end->site->index];

@@ -431,6 +431,32 @@ static void a_nonsense_receipt_stops_only_its_site(void **state)
 	assert_ready(AT_BERLIN, "2", "");
 }
 
+static void an_object_that_returns_before_its_deletion_loses_the_lost_value(void **state)
+{
+	(void)state;
+	begin_with_backup();
+	put_setting(FLEET_OBJECTS, "a", "1");
+	pass(SETTLE_S);
+	back_up();
+	put_setting(FLEET_OBJECTS, "a", "lost");
+	pass(SETTLE_S);
+	restore();
+	hub_put(FLEET_OBJECTS SETTINGS, NO_OBJECT);
+	pass(SETTLE_S);
+	approve();
+	close_window();
+	pass(SETTLE_S);
+	recover(RECOVER_DECIDES);
+	assert_string_equal(setting_at(OSLO), "");
+	assert_string_equal(setting_at(BERLIN), "lost");
+	put_setting(FLEET_OBJECTS, "a", "1");
+	pass(SETTLE_S);
+	connect_berlin(true); /* This also removes the window. */
+	pass(SETTLE_S);
+	assert_string_equal(setting_at(BERLIN), "1");
+	assert_contains(site_summary("berlin"), "Ready");
+}
+
 static void a_trail_that_an_older_hub_did_not_extend_is_ignored(void **state)
 {
 	(void)state;
@@ -487,6 +513,7 @@ int main(void)
 		cmocka_unit_test(the_status_of_a_site_that_is_ahead_is_not_copied),
 		cmocka_unit_test(a_restored_site_is_updated_again),
 		cmocka_unit_test(a_nonsense_receipt_stops_only_its_site),
+		cmocka_unit_test(an_object_that_returns_before_its_deletion_loses_the_lost_value),
 		cmocka_unit_test(a_trail_that_an_older_hub_did_not_extend_is_ignored),
 		cmocka_unit_test(a_skipped_site_that_is_ahead_lowers_min_ready_only_once),
 	};
