@@ -136,6 +136,29 @@ static void describe_state(const struct site_slot *slot, enum step_reason reason
 									  : texts[slot->state]);
 }
 
+/* No revision replaces a local value that wins, so only a reset ends what it causes. */
+static void advise_reset(const struct site_slot *slot, char *ret_message)
+{
+	struct bytes key = {0};
+
+	ret_message[0] = 0;
+	for (size_t i = 0; slot->marked && i < slot->marked->count && !key.size; i++)
+		if ((slot->marks[i] & MARK_MODIFIED) &&
+		    (slot->marks[i] & (MARK_FAILED | MARK_PROGRESSING)))
+			key = slot->marked->objects[i].key;
+	if (slot->state == DELIVERY_MODIFIED && slot->receipt.kept)
+		message_set(ret_message,
+			    "The site does not count toward minReady. To discard its local "
+			    "changes, run: kedge fleet reset %s --site %s",
+			    slot->placement->name, slot->site->name);
+	else if (slot->state == DELIVERY_FAILED && slot->has_failed && key.size &&
+		 !(slot->all_marks & MARK_STALE))
+		message_set(ret_message,
+			    "%.*s has a local change. If that is the cause, run: kedge fleet reset "
+			    "%s --site %s",
+			    BYTES_ARGS(key), slot->placement->name, slot->site->name);
+}
+
 static void append(char *message, const char *sentence)
 {
 	char old[FLEET_MESSAGE_BYTES];
@@ -161,6 +184,8 @@ void control_describe(const struct fleet_controller *controller, const struct si
 			    slot->receipt.hold == HOLD_OWN ? " of this Placement" : "",
 			    slot->site->name);
 	describe_state(slot, step.reason, sentence);
+	append(ret_message, sentence);
+	advise_reset(slot, sentence);
 	append(ret_message, sentence);
 	if (slot->has_failed && slot->state != DELIVERY_FAILED) {
 		message_set(sentence, "It still has revision %s, which has failed there",

@@ -8,7 +8,7 @@
 #define IS_AHEAD "The site has a release that the hub does not know, and keeps it. "
 #define WAY_ON \
 	"The hub may have been restored from a backup. Repeat the changes that it has lost, and " \
-	"then run: kedge fleet recover"
+	"do not let Helm wait for them (--wait). Then run: kedge fleet recover"
 
 bool control_lacks_revision(struct fleet_controller *controller, const struct site_slot *slot)
 {

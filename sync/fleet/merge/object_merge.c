@@ -303,7 +303,8 @@ static struct merge_outcome take_over(const struct merge_sides *sides)
 	if (!request->replaces_existing && !request->is_reset)
 		return block(BYTES_LITERAL(
 			"already exists at the site with other content. Delete it there, "
-			"or set spec.existing to Replace in the Placement"));
+			"set spec.existing to Replace in the Placement, or replace it at this site "
+			"with kedge fleet reset PLACEMENT --site NAME"));
 	return has_trait(sides, KIND_RUNS_ONCE) ? recreate(sides) : update_or_replace(sides, true);
 }
 
@@ -339,7 +340,9 @@ static struct merge_outcome change(const struct merge_sides *sides)
 		return recreate(sides);
 	return block(workspace_format(sides->work,
 				      "must be created again to change %s, but no approval covers "
-				      "that. Revert the change, or delete the object at the site",
+				      "that. Revert the change, or save the object's data and "
+				      "delete the object at the site. It is then missing until "
+				      "the delivery creates it again",
 				      field));
 }
 

@@ -233,6 +233,25 @@ static void an_incompatible_canary_does_not_pass_by_going_away(void **state)
 	assert_true(has_image(OSLO WEB, "1"));
 }
 
+static void a_failure_of_a_local_change_names_the_reset(void **state)
+{
+	(void)state;
+	release("bad");
+	pass(UNDONE_S);
+	assert_berlin("Failed");
+	assert_null(strstr(site_summary("berlin"), "kedge fleet reset"));
+	hub_put(BERLIN WEB,
+		object_of("Deployment", field_of(hub_get(BERLIN WEB), "metadata.uid"),
+			  "'annotations':{'sync.kedge.dev/owner':'site'},'generation':3,",
+			  "'spec':{'template':{'spec':{'containers':[{'image':'bad'}]}}}"));
+	release("2");
+	pass(UNDONE_S);
+	assert_status("kedge fleet reset shop --site berlin");
+	assert_true(request("berlin", REQUEST_RESET));
+	pass(UNDONE_S);
+	assert_berlin("Ready");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -263,6 +282,7 @@ int main(void)
 			skipping_does_not_excuse_a_canary_that_goes_silent_afterwards, begin_web),
 		cmocka_unit_test_setup(an_incompatible_canary_does_not_pass_by_going_away,
 				       begin_web),
+		cmocka_unit_test_setup(a_failure_of_a_local_change_names_the_reset, begin_web),
 	};
 
 	return cmocka_run_group_tests(tests, objects_setup, teardown);
