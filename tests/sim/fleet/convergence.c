@@ -2,19 +2,17 @@
 #include "tests/sim/fleet/convergence.h"
 
 #include "sync/kube/site_card.h"
+#include "tests/sim/fleet/advice.h"
 #include "tests/sim/fleet/controllers.h"
 #include "tests/sim/fleet/helm.h"
-#include "tests/sim/fleet/invariants.h"
 #include "tests/sim/fleet/kubelets.h"
 #include "tests/sim/fleet/local_changes.h"
 #include "tests/sim/fleet/operator.h"
-#include "tests/sim/fleet/recovery.h"
 #include "tests/sim/fleet/servers.h"
 #include "tests/sim/fleet/sites.h"
 #include "tests/sim/fleet/windows.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define ROUNDS_MAX 150 /* A site that kept crashing must stay ready for ten minutes. */
 #define TICKS_PER_ROUND 4
@@ -43,17 +41,6 @@ static bool is_complete(int placement)
 		    object_json_text(object, "status.message"));
 	json_decref(object);
 	return is;
-}
-
-static bool status_mentions(int placement, const char *text)
-{
-	json_t *object = hub_json(FLEET_OBJECTS PLACEMENT_KEYS, placement_names[placement]);
-	char *printed = json_dumps(object, 0);
-	bool mentions = printed && strstr(printed, text);
-
-	free(printed);
-	json_decref(object);
-	return mentions;
 }
 
 static bool has_objects(const struct sim_site *site)
@@ -104,61 +91,6 @@ static bool has_converged(bool is_exact)
 	return helm_is_done();
 }
 
-/* A restored hub cannot ask for approval to undo a change of a selector that it has lost. */
-static void delete_unapproved_objects(struct sim_site *site, int placement)
-{
-	if (!world.hub.backup || !histories[site->index].was_restored ||
-	    !has_state(site, placement, "Blocked") ||
-	    !status_mentions(placement, "delete the object at the site"))
-		return;
-	for (int i = 0; i < OBJECTS; i++)
-		if (catalog[i].placement == placement &&
-		    end_object(&site->edge, i).selector != fleet_object(i).selector)
-			site_delete(site, i);
-}
-
-/* The annotation owner=site keeps a broken image from being replaced, so only a reset helps. */
-static bool owns_broken_workload(const struct sim_site *site, int placement)
-{
-	for (int i = 0; i < OBJECTS; i++) {
-		struct sim_object object = end_object(&site->edge, i);
-
-		if (catalog[i].placement == placement && catalog[i].kind == SIM_DEPLOYMENT &&
-		    object.is_site_owned && object.fields[0] >= IMAGE_FAILS &&
-		    object.fields[0] <= IMAGE_HANGS)
-			return true;
-	}
-	return false;
-}
-
-/* The operator does only what the status asks for. */
-static void attend(void)
-{
-	for (int i = 0; i < PLACEMENTS; i++) {
-		operator_apply_manifests(i);
-		if (!is_complete(i) && strstr(problem, "NeedsApproval"))
-			operator_approve(i);
-		if (strstr(problem, "NeedsRecovery") && strstr(problem, "--skip-away"))
-			operator_skip_away(i);
-		if (!i && strstr(problem, "NeedsRecovery"))
-			helm_stop_waiting();
-		if (status_mentions(i, "kedge fleet recover"))
-			recovery_run_command(i);
-		EACH_SITE (site) {
-			struct receipt receipt = end_receipt(&site->twin, i);
-
-			site_approve_held_changes(site);
-			invariants_note_approval(site);
-			delete_unapproved_objects(site, i);
-			if ((receipt.request != REQUEST_RESET || receipt.applying[0]) &&
-			    (receipt.kept || has_state(site, i, "RolledBack") ||
-			     (has_state(site, i, "Failed") && owns_broken_workload(site, i)) ||
-			     (has_state(site, i, "Blocked") && invariants_may_be_blocked(site))))
-				operator_request(i, site, REQUEST_RESET);
-		}
-	}
-}
-
 static void pass_round(void)
 {
 	for (int i = 0; i < TICKS_PER_ROUND; i++)
@@ -181,7 +113,8 @@ static void converge(const char *invariant, bool is_exact)
 		pass_round();
 		if (has_converged(is_exact))
 			return;
-		attend();
+		for (int i = 0; i < PLACEMENTS; i++)
+			advice_follow(i);
 		EACH_SITE (site)
 			site_repeat_version(site);
 		if (round % 2)
@@ -223,6 +156,7 @@ static void repair_everything(void)
 	}
 }
 
+/* The manual says to keep or reset the change at a site that is Modified. */
 static void reset_modified_sites(void)
 {
 	EACH_SITE (site)

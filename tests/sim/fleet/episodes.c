@@ -155,3 +155,96 @@ void lose_release_and_decide(void)
 	recovery_run_command(placement);
 	world_pass_calmly(4);
 }
+
+/* --- rare histories --------------------------------------------------------------------------- */
+
+static void approve_and_wait(int placement)
+{
+	for (int i = 0; i < 3; i++) {
+		world_pass_calmly(4);
+		operator_approve(placement);
+	}
+	world_pass_calmly(4);
+}
+
+static void relapse(struct sim_site *site)
+{
+	world_trace("  %s replaces Pods", site->name);
+	site->pods_ready_ms = world.now_ms + SOAK_MS;
+	site->reconciled = 0;
+	world_pass_calmly(16); /* Relapses within a minute count as one. */
+}
+
+void lose_relapses(void)
+{
+	struct sim_site *site = some_site();
+
+	recovery_back_up_hub();
+	operator_request(catalog[TILL].placement, site, REQUEST_RESET);
+	world_pass_calmly(6);
+	for (int relapses = 1 + below(3); relapses; relapses--)
+		relapse(site);
+	recovery_restore_hub();
+	world_pass_calmly(4);
+	relapse(site);
+}
+
+static bool has_rebased_site(int placement)
+{
+	EACH_SITE (site)
+		if (end_receipt(&site->twin, placement).recovering)
+			return true;
+	return false;
+}
+
+void lose_change_of_dropped_object(void)
+{
+	int placement = catalog[TILL_SETTINGS].placement;
+	struct sim_object object;
+
+	operator_apply_manifests(placement);
+	approve_and_wait(placement);
+	object = fleet_object(TILL_SETTINGS);
+	recovery_back_up_hub();
+	scale(TILL_SETTINGS);
+	approve_and_wait(placement);
+	recovery_restore_hub();
+	operator_write_object(TILL_SETTINGS, (struct sim_object){0});
+	approve_and_wait(placement);
+	recovery_run_command(placement);
+	for (int i = 0; i < 10 && !has_rebased_site(placement); i++)
+		world_tick(1000);
+	if (object.exists)
+		operator_write_object(TILL_SETTINGS, object);
+	approve_and_wait(placement);
+}
+
+void lose_change_of_selector(void)
+{
+	struct sim_object object = fleet_object(TILL);
+
+	if (!object.exists)
+		return;
+	recovery_back_up_hub();
+	object.selector ^= 1;
+	operator_write_object(TILL, (struct sim_object){0});
+	operator_write_object(TILL, object);
+	approve_and_wait(catalog[TILL].placement);
+	recovery_restore_hub();
+	world_pass_calmly(4);
+}
+
+void keep_broken_image(void)
+{
+	struct sim_object object = fleet_object(TILL);
+
+	if (!object.exists)
+		return;
+	object.fields[0] = IMAGE_FAILS;
+	operator_write_object(TILL, object);
+	world_pass_calmly(4);
+	site_claim_ownership(&world.sites[0], TILL);
+	operator_apply_manifests(catalog[TILL].placement);
+	world_pass_calmly(4);
+	scale(TILL_SETTINGS);
+}

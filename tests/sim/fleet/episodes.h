@@ -19,4 +19,13 @@ void lose_upgrades(void);
 /* The operator does not know of the lost release, so the sites are downgraded. */
 void lose_release_and_decide(void);
 
+/* A delivery with relapses returns to a restored hub, and the site relapses again. */
+void lose_relapses(void);
+/* A recovery drops an object that a lost release has changed, and the object then returns. */
+void lose_change_of_dropped_object(void);
+/* A restored hub must undo a change of a selector, and no approval covers that. */
+void lose_change_of_selector(void);
+/* A site annotates a broken workload with owner=site, so that no revision repairs it. */
+void keep_broken_image(void);
+
 #endif

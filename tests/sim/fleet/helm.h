@@ -21,7 +21,7 @@ void helm_run(void);
 bool helm_is_done(void);
 /* The Helm process of the backup is gone, so the operator must start its hook again. */
 void helm_note_restore(void);
-/* The manual says to run Helm without --wait until the recovery is decided. */
+/* The status and the manual say to run Helm without --wait until the recovery is decided. */
 void helm_stop_waiting(void);
 
 /* Runs the site's Jobs, and checks its version against its data.  true: a Job is unfinished. */

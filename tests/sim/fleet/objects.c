@@ -23,7 +23,7 @@ const struct catalog_entry catalog[OBJECTS] = {
 	[WEB] = {"deployments/shop/web", SIM_DEPLOYMENT, 0, false, false},
 	[DATABASE] = {"deployments/shop/db", SIM_DEPLOYMENT, 0, false, false},
 	{"namespaces/till", SIM_NAMESPACE, 1, false, false},
-	{"configmaps/till/settings", SIM_CONFIG_MAP, 1, false, false},
+	[TILL_SETTINGS] = {"configmaps/till/settings", SIM_CONFIG_MAP, 1, false, false},
 	[TILL] = {"deployments/till/app", SIM_DEPLOYMENT, 1, false, false},
 };
 

@@ -34,7 +34,7 @@ struct catalog_entry {
 };
 
 /* Indexes in the catalog.  The database mounts a claim, and the settings have a chart's version. */
-enum { SETTINGS = 2, WEB = 5, DATABASE = 6, TILL = 9 };
+enum { SETTINGS = 2, WEB = 5, DATABASE = 6, TILL_SETTINGS = 8, TILL = 9 };
 
 static inline int main_workload(int placement)
 {

@@ -304,7 +304,7 @@ static void change_version(void)
 /* --- choosing steps --------------------------------------------------------------------------- */
 
 /* In runs with Helm, no step destroys the data of a site, so each hook must run exactly once. */
-enum step_runs { ALL_RUNS, UNATTENDED, WITH_HELM, WITHOUT_HELM, UNATTENDED_HELM, WITH_HOLD };
+enum step_runs { ALL_RUNS, UNATTENDED, WITH_HELM, WITHOUT_HELM, UNATTENDED_HELM, WITH_HOLD, RARE };
 
 /* A run leaves out each optional kind half of the time, so that the others reach deeper states. */
 static const struct {
@@ -355,6 +355,10 @@ static const struct {
 	{upgrade_chart, 12, false, WITH_HELM},
 	{wait_calmly, 3, false, WITH_HELM},
 	{lose_release_and_decide, 1, false, WITH_HOLD},
+	{lose_relapses, 1, false, RARE},
+	{lose_change_of_dropped_object, 1, false, RARE},
+	{lose_change_of_selector, 1, false, RARE},
+	{keep_broken_image, 2, false, RARE},
 };
 
 #define REVEALING_WEIGHT 40
@@ -369,6 +373,7 @@ static void (*const revealing[FLEET_MISTAKE_COUNT + 1])(void) = {
 	[FLEET_MISTAKE_EARLY_ANSWER] = change_object,
 	[FLEET_MISTAKE_NO_FENCE] = change_object,
 	[FLEET_MISTAKE_NO_RESTART] = lose_release_and_decide,
+	[FLEET_MISTAKE_LOST_VALUE] = lose_change_of_dropped_object,
 	[FLEET_MISTAKE_PRUNE_UNAPPROVED] = delete_object,
 	[FLEET_MISTAKE_STEP_BACK] = relabel_some_site,
 	[FLEET_MISTAKE_RECREATE_BY_UID] = delete_object,
@@ -392,6 +397,7 @@ void steps_choose_run(void)
 		world.is_unattended = world.plan->seed % 2 == 0;
 		world.has_helm = world.plan->seed % 5 >= 3;
 		world.restores_hold = world.plan->seed % 7 < 3;
+		world.has_rare_histories = world.plan->seed % 11 == 10 && !world.has_helm;
 	}
 	world.has_kubelets |= sought == FLEET_MISTAKE_NO_DOWNLOAD;
 	for (size_t i = 0; i < KINDS; i++)
@@ -408,7 +414,8 @@ void steps_begin(void)
 				world.has_helm,
 				!world.has_helm,
 				world.is_unattended && world.has_helm,
-				world.restores_hold};
+				world.restores_hold,
+				world.has_rare_histories};
 	bool has_windows = world.is_unattended && one_in(3);
 
 	for (size_t i = 0; i < KINDS; i++) {

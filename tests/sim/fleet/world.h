@@ -228,13 +228,14 @@ struct world {
 	size_t txn_objects_max;
 	bool has_faults; /* of requests to the hub */
 	bool is_hub_full;
-	bool has_kubelets;	/* Only then do Placements have spec.images. */
-	bool is_unattended;	/* Only then are there windows, rollbacks and relapses. */
-	bool has_helm;		/* Only Helm changes the first Placement's objects. */
-	bool restores_hold;	/* Otherwise they stand for those of an etcd, without --hold. */
-	bool is_loss_unnoticed; /* Nobody repeats the upgrades that a restore has lost. */
-	int64_t last_fault_ms;	/* when a request last failed or was disturbed */
-	int64_t changed_ms;	/* when the operator last changed an object of the fleet */
+	bool has_kubelets;	 /* Only then do Placements have spec.images. */
+	bool is_unattended;	 /* Only then are there windows, rollbacks and relapses. */
+	bool has_helm;		 /* Only Helm changes the first Placement's objects. */
+	bool restores_hold;	 /* Otherwise they stand for those of an etcd, without --hold. */
+	bool has_rare_histories; /* that single steps almost never produce */
+	bool is_loss_unnoticed;	 /* Nobody repeats the upgrades that a restore has lost. */
+	int64_t last_fault_ms;	 /* when a request last failed or was disturbed */
+	int64_t changed_ms;	 /* when the operator last changed an object of the fleet */
 	int uids;
 };
 
