@@ -19,7 +19,7 @@
 	X(NO_FENCE, 3, "no-fence", "a delivery does not compare the rollout and the Placement") \
 	X(NO_RESTART, 3, "no-restart", "a recovery relies on the stages that its backup passed") \
 	X(EARLY_RECEIPT, 4, "early-receipt", "the first transaction already names the revision") \
-	X(LOST_VALUE, 4, "lost-value", "an object that returns keeps the values of a lost release") \
+	X(LOST_VALUE, 4, "lost-value", "a returning object keeps the values of a lost release") \
 	X(NO_RECEIPT_CAS, 5, "no-receipt-cas", "a receipt is written without comparing it") \
 	X(OVERWRITE, 6, "overwrite", "fields that the revision does not change are written") \
 	X(PRUNE_UNSELECTED, 7, "prune-unselected", "a site that is not selected is uninstalled") \

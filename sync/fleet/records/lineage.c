@@ -24,7 +24,7 @@ void lineage_read(const json_t *record, int64_t sequence, struct fleet_lineage *
 	const json_t *recovery = json_object_get(record, "recovery");
 	struct recovery_decision *decision = &ret_lineage->decision;
 
-	/* A record from 0.5.0 has no list, so all that precedes its last release counts as known. */
+	/* A record from 0.5.0 has no list, so all before its last release counts as known. */
 	*ret_lineage = (struct fleet_lineage){.releases = {sequence}};
 	/* A record with a damaged sequence cannot tell which releases it has made. */
 	if (sequence <= 0 && object_json_text(record, "current")[0])
