@@ -13,11 +13,13 @@
 	X(TWO_OWNERS, 1, "two-owners", "an object of another Placement is delivered too") \
 	X(NO_CAS, 2, "no-cas", "an object is written without comparing its revision") \
 	X(OLD_ANSWER, 2, "old-answer", "a delivery begins after an answer of any age") \
+	X(EARLY_ANSWER, 2, "early-answer", "an answer from before a delivery was due counts") \
 	X(NO_ANSWER, 2, "no-answer", "a delivery begins before the site has answered") \
 	X(ANY_STAGE, 3, "any-stage", "every site gets the current revision") \
 	X(NO_FENCE, 3, "no-fence", "a delivery does not compare the rollout and the Placement") \
 	X(NO_RESTART, 3, "no-restart", "a recovery relies on the stages that its backup passed") \
 	X(EARLY_RECEIPT, 4, "early-receipt", "the first transaction already names the revision") \
+	X(LOST_VALUE, 4, "lost-value", "a returning object keeps the values of a lost release") \
 	X(NO_RECEIPT_CAS, 5, "no-receipt-cas", "a receipt is written without comparing it") \
 	X(OVERWRITE, 6, "overwrite", "fields that the revision does not change are written") \
 	X(PRUNE_UNSELECTED, 7, "prune-unselected", "a site that is not selected is uninstalled") \
@@ -25,7 +27,6 @@
 	X(STEP_BACK, 7, "step-back", "a site that changes its stage gets an older revision") \
 	X(REMEMBERED, 8, "remembered", "a stage that passed once counts as complete") \
 	X(NO_CHECK, 8, "no-check", "a site is ready before it has looked for held changes") \
-	X(OLD_COUNT, 8, "old-count", "the first health report after an answer counts as a check") \
 	X(RECREATE_BY_UID, 9, "recreate-by-uid", "a new UID at the fleet recreates an object") \
 	X(RECREATE_UNAPPROVED, 10, "recreate-unapproved", "a recreation needs no approval") \
 	X(NO_DOWNLOAD, 11, "no-download", "a site switches as soon as its holders exist") \

@@ -30,6 +30,7 @@ struct site_change {
 	struct bytes expanded; /* the twin's claim with its new size, or empty */
 	bool is_foreign;       /* the object is left alone, usually for another Placement */
 	bool is_recovery;      /* a lost release may have delivered the twin */
+	bool has_returned;     /* the release of a rebase dropped it, so `before` may be outdated */
 	bool may_recreate;     /* an approval covers the deletion of the object */
 	bool orphans;	       /* a deletion keeps the dependents */
 };
@@ -56,9 +57,8 @@ struct site_delivery {
 	int64_t installed; /* the position in the hook log that the site once had, if it was read */
 	struct site_values values;
 	bool replaces_existing;
-	bool separates_revisions; /* the site gives each object its own resource version */
-	bool was_healthy;	  /* with the base */
-	uint32_t failed_job;	  /* the identity of one in the base, or 0 */
+	bool was_healthy;    /* with the base */
+	uint32_t failed_job; /* the identity of one in the base, or 0 */
 	struct receipt receipt;
 	struct kv stored_receipt;
 	struct site_changes changes;
