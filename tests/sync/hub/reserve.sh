@@ -126,11 +126,14 @@ defragment() {
 }
 
 # The site keeps the objects that its twin has. Their new versions do not fit beside the old ones.
+# The site pauses meanwhile. A resync that saw only some of the new versions would fit, and windows would bring the rest.
 make_objects_smaller() {
 	local count
 	count=$(junk_in_twin --limit 1 --keys-only -w json | jq .count)
+	at "$big" pause >/dev/null || die "the site does not pause"
 	ctl "${ports[$big]}" del --range "$prefix/junk-$(printf %03d $((count + 1)))" "$prefix/junk." >/dev/null
 	put_junk "$count" $((junk_bytes * 2 / 5))
+	at "$big" resume >/dev/null || die "the site does not resume"
 	patience=330 check "$kind: the hub takes the first step" after_compaction twin_is_partial true
 	crash "$hub"
 	start_hub
