@@ -22,8 +22,8 @@ from machines import HTTP, KEDGE, PREFIX, TWIN, Machine, Member, encode, in_name
 
 DAY_S = 86400
 REVISION_JUMP = 1000  # A server that takes its data for a restored copy skips more revisions than this.
-# Releases up to 0.3.0 list these keys as pending. Later ones store the first at the hub, and ignore the second.
-NO_LONGER_PENDING = {BOOTSTRAP, TWIN_EVENT.removeprefix("/registry/")}
+# Releases up to 0.3.0 list the twin's Event as pending. Later ones ignore it.
+NO_LONGER_PENDING = {TWIN_EVENT.removeprefix("/registry/")}
 # A hub reports the state of each link in a Site object. It rewrites that object and its definition by itself.
 REPORTS = {"/registry/kedge.dev/sites/shop", "/registry/apiextensions.k8s.io/customresourcedefinitions/sites.kedge.dev"}
 
@@ -124,8 +124,6 @@ def check_keys(data, server, served, token=""):
     if server is data.etcd:  # The hub keeps its own records there too.
         found, expected = ({key: row for key, row in keys.items() if key.startswith(data.twin + "/")}
                            for keys in (found, expected))
-    if data.twin + BOOTSTRAP not in expected:
-        found.pop(data.twin + BOOTSTRAP, None)
     require_equal(f"{data.who(server)} serves the recorded keys", found, expected)
     header = {field: int(number) for field, number in response["header"].items()}
     require(f"{data.who(server)} continues at its revision: {header}, {served['header']}",
@@ -249,8 +247,7 @@ def finish_work(data):
         for name, value in ("approved", None), ("rejected", "kept"):
             wait(f"the namespace {name} is {value} at the {side}",
                  lambda: data.value(side, "/registry/namespaces/" + name) == value)
-    if BOOTSTRAP in data.record["listed"]["hub"]["pending"]:
-        wait("the hub stores the bootstrap data that it had held", lambda: data.value("hub", BOOTSTRAP) == "sealed")
+    require("the site keeps the bootstrap data of k3s", data.value("site", BOOTSTRAP) == "sealed")
     require("the site ignores the twin's Event", data.value("site", TWIN_EVENT) is None)
     for server in data.site, data.hub:
         wait(f"nothing is left open at {data.who(server)}", lambda: not data.pending(server) and all(
