@@ -12,8 +12,8 @@
  *
  * What is shown must be the same at every site that knows the same.  So all that follows here is a
  * function of the key's own state, the table and the view; the view holds what sites tell each
- * other (who is a cloud, where namespaces and nodes are at home) and nothing about the site that
- * asks.  No other key's state is looked at: two sites may have it in different versions.
+ * other (who is a cloud) and nothing about the site that asks.  No other key's state is looked at:
+ * two sites may have it in different versions.
  *
  * Ownership: a table is one allocation of its own, immutable once made, freed by rules_free(); what
  * it gives out lives as long.  A subject points to the view and into the key.
@@ -41,10 +41,10 @@ enum rules_home {
 /* Who wins a column.  What a winner leaves equal, the stamp decides. */
 enum rules_winner {
 	WINNER_LWW,	/* the last write, by stamp */
-	WINNER_CLOUD,	/* the cloud, then the home */
-	WINNER_HOME,	/* the home; any site before the cloud where it is not known */
-	WINNER_OWNER,	/* the home of the namespace where one is named, else as CLOUD */
-	WINNER_CREATOR, /* the home of the namespace where one is named, else who created it */
+	WINNER_CLOUD,	/* the cloud before any site */
+	WINNER_HOME,	/* the same as SITE */
+	WINNER_OWNER,	/* the same as CLOUD */
+	WINNER_CREATOR, /* the side that created the object */
 	WINNER_SITE,	/* any site before the cloud */
 };
 
@@ -184,14 +184,14 @@ void rules_policy(const struct rules_subject *subject, struct policy *ret_policy
 /* Whose say a column is: `winner creator (row "*", built in, profile twin): ...`. */
 bool rules_say_winner(const struct rules_subject *subject, const struct facts *facts,
 		      const struct column_id *id, struct buffer *buffer);
-/* What a site is in that: "the cloud", "the home", "the side that created it", "a site". */
+/* What a site is in that: "the cloud", "the site that created the object", "a site". */
 const char *rules_say_site(const struct rules_subject *subject, const struct facts *facts,
 			   const struct column_id *id, const struct site *site);
 /* Whether the annotation below could change who wins the column. */
 bool rules_may_own(const struct rules_subject *subject, const struct column_id *id);
 
 /* cloud, site, lww, or a site's name: who owns this one object's columns of intent (CLOUD, OWNER,
- * CREATOR, LWW; what a home or a site observes stays with it). */
+ * CREATOR, LWW; what the site observes stays with it). */
 #define RULES_OWNER_ANNOTATION "sync.kedge.dev/owner"
 
 #endif
