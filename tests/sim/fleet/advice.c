@@ -12,10 +12,11 @@
 /* The message begins with the object's key. */
 static void delete_named_object(struct sim_site *site, const char *message)
 {
+	const struct site_history *history = &histories[site->index];
 	int index = object_index(slice_until(bytes_of_string(message), ' '));
 
-	/* Only a restored hub can lack the approval for a change of a selector. */
-	if (index >= 0 && world.hub.backup && histories[site->index].was_restored)
+	/* Only a restore or a lost receipt can hide the approval for a change of a selector. */
+	if (index >= 0 && (history->was_restored || history->has_lost_receipt))
 		site_delete(site, index);
 }
 
