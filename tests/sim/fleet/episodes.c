@@ -130,6 +130,21 @@ void lose_one_release(void)
 	recovery_restore_hub();
 }
 
+void delay_answer(void)
+{
+	struct sim_site *site = &world.sites[0];
+
+	scale(TILL);
+	for (int i = 0; i < 10 && !is_asked(); i++)
+		world_tick(1000);
+	servers_sync();
+	site_reconcile(site);
+	site->is_stalled = true;
+	world_tick(2 * DEADLINE_MS);
+	site->is_stalled = false;
+	world_tick(1000);
+}
+
 void lose_upgrades(void)
 {
 	recovery_back_up_hub();

@@ -18,6 +18,8 @@ void lose_one_release(void);
 void lose_upgrades(void);
 /* The operator does not know of the lost release, so the sites are downgraded. */
 void lose_release_and_decide(void);
+/* An answer is old when it reaches the hub. */
+void delay_answer(void);
 
 /* A delivery with relapses returns to a restored hub, and the site relapses again. */
 void lose_relapses(void);

@@ -355,6 +355,7 @@ static const struct {
 	{upgrade_chart, 12, false, WITH_HELM},
 	{wait_calmly, 3, false, WITH_HELM},
 	{lose_release_and_decide, 1, false, WITH_HOLD},
+	{delay_answer, 0, false, ALL_RUNS}, /* only in the search for a mistake */
 	{lose_relapses, 1, false, RARE},
 	{lose_change_of_dropped_object, 1, false, RARE},
 	{lose_change_of_selector, 1, false, RARE},
@@ -370,6 +371,7 @@ static int weights[KINDS], total_weight;
 static void (*const revealing[FLEET_MISTAKE_COUNT + 1])(void) = {
 	[FLEET_MISTAKE_TWO_OWNERS] = move_object,
 	[FLEET_MISTAKE_NO_CAS] = change_object,
+	[FLEET_MISTAKE_OLD_ANSWER] = delay_answer,
 	[FLEET_MISTAKE_EARLY_ANSWER] = change_object,
 	[FLEET_MISTAKE_NO_FENCE] = change_object,
 	[FLEET_MISTAKE_NO_RESTART] = lose_release_and_decide,
