@@ -175,15 +175,23 @@ static bool is_reachable(const struct sim_site *site, int placement)
 	       !world.controllers[0].is_lagging;
 }
 
-/* Workloads beside which a migration once ran may be older than the data, in any chart version. */
+static bool has_same_workloads(const struct known_revision *a, const struct known_revision *b)
+{
+	return object_has_same_fields(&a->objects[WEB], &b->objects[WEB]) &&
+	       object_has_same_fields(&a->objects[DATABASE], &b->objects[DATABASE]);
+}
+
+/* Workloads beside which a migration once ran may be older than the data, in any chart version.
+ * The manual counts a pre-upgrade hook, and a Job that was released without a change to them. */
 static bool may_be_obsolete(const struct course *course, const struct known_revision *good)
 {
 	for (int i = 0; i < course->length; i++) {
 		const struct known_revision *earlier = course->path[i];
+		bool ran_job_alone = i && starts_job(course->path[i - 1], earlier) &&
+				     has_same_workloads(course->path[i - 1], earlier);
 
-		if (earlier->jobs[MIGRATION].version > chart_version(earlier) &&
-		    object_has_same_fields(&earlier->objects[WEB], &good->objects[WEB]) &&
-		    object_has_same_fields(&earlier->objects[DATABASE], &good->objects[DATABASE]))
+		if ((ran_job_alone || earlier->jobs[MIGRATION].version > chart_version(earlier)) &&
+		    has_same_workloads(earlier, good))
 			return true;
 	}
 	return false;
