@@ -5,8 +5,8 @@
 `ROWS=edge make bench` runs all of it, and edge_report.py judges the results. `edge.py KEDGE` runs only the partitions
 of three nodes, and checks what does not depend on time.
 
-Every node stands at another site, every link has the same one-way delay, and all servers fsync. kedge runs twice: with
-twins, where only the hub replicates a node's keys, and with the deprecated profile `shared`, where all nodes do.
+Every node stands at another site, every link has the same one-way delay, and all servers fsync. With kedge, only
+the hub replicates a node's keys.
 """
 import asyncio
 import os
@@ -205,7 +205,7 @@ def measure(system, programs, folder, steps, *arguments):
 
 
 def systems(size, programs):
-    return [*([Etcd(size)] if "etcd" in programs else []), Kedge(size, "twin"), Kedge(size, "shared")]
+    return [*([Etcd(size)] if "etcd" in programs else []), Kedge(size)]
 
 
 def foreign_cpu_s():

@@ -7,9 +7,7 @@ import svg
 from report import Results, markdown, number
 from rows import EDGE_CUTS_S, EDGE_DELAYS_MS, EDGE_MAIN_SIZE, EDGE_PODS, EDGE_SIZES
 
-PLACES = {"leader": "etcd, at the leader", "follower": "etcd, at a follower", "twin": "kedge with twins",
-          "shared": "kedge, `shared` (deprecated)"}
-LINKS_CROSSED = {"twin": 1, "shared": 2}  # by a put, until the last server has it
+PLACES = {"leader": "etcd, at the leader", "follower": "etcd, at a follower", "twin": "kedge with twins"}
 WITH_PODS = [(1, "leader"), (EDGE_MAIN_SIZE, "leader"), (EDGE_MAIN_SIZE, "follower"), (EDGE_MAIN_SIZE, "twin")]
 FAR_MS = EDGE_DELAYS_MS[-1]
 CUT = f"edge_cut:{EDGE_CUTS_S[0]}"
@@ -53,10 +51,9 @@ class Edge:
 
     def targets(self):
         row = f"edge:{EDGE_MAIN_SIZE}"
-        for place, links in LINKS_CROSSED.items():
-            yield from self.target("the delay adds at most 1 ms to a put", place, "put_ms", row, lambda near: near + 1)
-            yield from self.target("the median lag is within 10 ms of the delay", place, "lag_ms", row,
-                                   lambda _: links * FAR_MS + 10)
+        yield from self.target("the delay adds at most 1 ms to a put", "twin", "put_ms", row, lambda near: near + 1)
+        yield from self.target("the median lag is within 10 ms of the delay", "twin", "lag_ms", row,
+                               lambda _: FAR_MS + 10)
         yield from self.target("the p95 of the lag is within 10 ms of the delay", "twin", "lag_p95_ms", row,
                                lambda _: FAR_MS + 10)
         yield from self.target("the delay adds at most 25% to binding a Pod", "twin", "bound_ms",
@@ -67,7 +64,7 @@ class Edge:
         for line in self.lines:
             if not line["row"].startswith("edge_cut:"):
                 continue
-            is_kedge = line["server"] in LINKS_CROSSED
+            is_kedge = line["server"] == "twin"
             checks = {"the isolated node serves " + ("every put" if is_kedge else "no put"):
                       line["isolated_percent"] == (100 if is_kedge else 0),
                       "all servers have equal data, with every acknowledged put": line["is_equal"]}

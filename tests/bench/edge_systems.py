@@ -118,9 +118,9 @@ class Kedge(System):
     """A star of sites around one more server, the hub."""
     is_local = True
 
-    def __init__(self, size, profile):
+    def __init__(self, size):
         super().__init__(size)
-        self.places = [profile]
+        self.places = ["twin"]
 
     def run(self, server, *words, text=""):
         done = subprocess.run([server.programs["kedge"], *words, "--data-dir", server.data_folder()], input=text,
@@ -136,15 +136,12 @@ class Kedge(System):
         hub.flags = ["--sync-listen", f"{HOST}:{hub.peer_port}"]
         hub.start()
         for number, (site, port) in enumerate(zip(sites, ports)):
-            token = self.run(hub, "site", "add", f"n{number}", "--profile", self.places[0],
-                             "--address", f"{HOST}:{port}")
+            token = self.run(hub, "site", "add", f"n{number}", "--address", f"{HOST}:{port}")
             self.run(site, "join", "-", text=token)
             site.start()
 
     def views(self):
-        if self.places == ["twin"]:
-            return [(self.servers[0], PREFIX), (self.servers[-1], b"/sites/n0" + PREFIX)]
-        return [(server, PREFIX) for server in self.servers]
+        return [(self.servers[0], PREFIX), (self.servers[-1], b"/sites/n0" + PREFIX)]
 
     async def take_place(self, place):
         pass

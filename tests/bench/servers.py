@@ -58,8 +58,9 @@ class Server:
         if self.kind == "light":
             return [program, "serve", *common, "--light-writes"]
         if self.kind == "synced":
-            self.invite_site(program)
-            return [program, "serve", *common, "--sync-listen", f"127.0.0.1:{self.peer_port}"]
+            if not os.path.exists(self.data_folder()):
+                self.join_hub(program)
+            return [program, "serve", *common]
         if self.kind == "etcd":
             peer = f"http://127.0.0.1:{self.dialed_port}"
             name = re.search(rf"(\w+)={peer}", self.cluster)[1]
@@ -74,20 +75,28 @@ class Server:
                     "--metrics-bind-address", "0"]
         return [program, "echo", str(self.port), str(self.keys), str(self.value)]
 
-    def invite_site(self, program):
-        """A hub whose own keys a site shares: each write is stamped, as at any site that syncs."""
-        os.makedirs(self.data_folder(), mode=0o700, exist_ok=True)
-        subprocess.run([program, "site", "add", "edge", "--profile", "shared", "--data-dir",
-                        self.data_folder(), "--address", f"127.0.0.1:{self.peer_port}"],
-                       capture_output=True, check=True)
+    def join_hub(self, program):
+        """Makes this server a site, which stamps each write.  Its hub runs only for the join."""
+        hub = Server("kedge", self.programs, os.path.join(self.folder, "hub"))
+        address = f"127.0.0.1:{hub.peer_port}"
+        hub.flags = ["--sync-listen", address]
+        hub.start()
+        try:
+            token = subprocess.run([program, "site", "add", "edge", "--address", address, "--data-dir",
+                                    hub.data_folder()], capture_output=True, check=True).stdout
+            subprocess.run([program, "join", "-", "--data-dir", self.data_folder()], input=token,
+                           capture_output=True, check=True)
+        finally:
+            hub.stop()
 
     def launch(self):
         self.starts += 1
         self.log = os.path.join(self.folder, f"log.{self.starts}")
+        command = self.command()
         self.begun = time.monotonic()
         with open(self.log, "wb") as log:
             # The environment goes: etcd and kedge read ETCD_* variables.
-            self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=log,
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log, env={"PATH": os.environ["PATH"]})
 
     def start(self):
