@@ -5,15 +5,18 @@ The first argument of the test program is the path of kedge.
 """
 import base64
 import concurrent.futures
+import contextlib
 import functools
 import json
 import os
 import pathlib
+import random
 import shutil
 import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import urllib.request
 
 from checks import Failed, Skipped, eventually, happens, require, soon
@@ -368,6 +371,26 @@ class Ledger:
 
     def check(self, member, twin=""):
         eventually(f"{member.directory.name} serves every acknowledged write", lambda: self.is_served_by(member, twin))
+
+
+@contextlib.contextmanager
+def writing(members, acknowledged):
+    """Writes through each member in the background, and adds the acknowledged names to a set."""
+    def write(member):
+        while not is_over.wait(0.1):
+            name = random.randbytes(8).hex()
+            with contextlib.suppress(OSError):
+                member.call("kv/put", key=encode("/load/" + name))
+                acknowledged.add(name)
+    is_over, threads = threading.Event(), [threading.Thread(target=write, args=[member]) for member in members]
+    for thread in threads:
+        thread.start()
+    try:
+        yield
+    finally:
+        is_over.set()
+        for thread in threads:
+            thread.join()
 
 
 def single(site, name="single"):

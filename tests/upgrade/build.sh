@@ -8,7 +8,7 @@ set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 1
 . tests/lib/lib.sh
 
-# Add each new release here.
+# Add each new release here. The generator of the frozen data (frozen/) needs all of them.
 declare -A commits=(
 	[0.2.0]=7f456f35b4aab3ce5339807c0eb74c748d09d70b
 	[0.3.0]=f869080f526408c3471ce4f07819825f64133fff

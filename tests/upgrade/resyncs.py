@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """resyncs.py KEDGE [--long | SCENARIO...] : changes the release of a server in the middle of a full resync.
 
-OLD_KEDGE is release 0.5.0, which merges a resync page by page. The argument of each scenario names the receiver.
+The arguments of each scenario name the receiver, and the release that it has first: `old` is the one in OLD_KEDGE.
 """
 import contextlib
 import pathlib
@@ -17,7 +17,7 @@ from checks import Failed, eventually, require  # noqa: E402
 from freezing import freeze  # noqa: E402
 from machines import KEDGE, PREFIX, TWIN, Member, Site, encode, old_program, run_all, start_hub, status  # noqa: E402
 
-OLD = old_program()
+RELEASES = {"old": (old_program(), KEDGE), "new": (KEDGE, old_program())}  # before and after the change
 ATTEMPTS = 5
 STEPS_MAX = 30000
 OBJECTS = 40
@@ -106,66 +106,41 @@ def interrupted(site, receiver, program, is_wanted, size=100000):
     raise Failed("the resync is interrupted in the wanted state")
 
 
-def half_merged(site, receiver):
-    """This release finishes the resync, and keeps what clients did to the keys that had arrived."""
-    resync = interrupted(site, receiver, OLD, lambda staged, merged, reveals: 3 <= merged < OBJECTS)
-    resync.start(resync.receiver, KEDGE)
-    deleted, edited, deleted_by_sender, *_ = resync.served()
-    resync.delete(resync.receiver, deleted)
-    resync.put(resync.receiver, edited, "edited")
-    resync.receiver.stop()
-    resync.start(resync.sender, OLD)
-    resync.put(resync.sender, "new", "new")
-    resync.delete(resync.sender, deleted_by_sender)
-    resync.receiver.start()
-    resync.converges()
-
-
-def staged(site, receiver):
-    """The old release ignores staged values. They are outdated when this release needs its next resync."""
-    resync = interrupted(site, receiver, KEDGE, lambda staged, merged, reveals: staged >= 3 and not merged)
-    resync.start(resync.receiver, OLD)
+def staged(site, receiver, first):
+    """The other release serves no staged value, and finishes the resync with what the sender has changed since."""
+    before, after = RELEASES[first]
+    resync = interrupted(site, receiver, before, lambda staged, merged, reveals: staged >= 3 and not merged)
+    resync.start(resync.receiver, after)
     require("no staged value is served", not resync.served())
+    resync.receiver.stop()
     resync.sender.start()
-    resync.converges()
+    require("the sender has all objects", len(resync.served(resync.sender)) == OBJECTS)
     for number in range(OBJECTS):
         if number % 4:
             resync.put(resync.sender, str(number), "edited")
         else:
             resync.delete(resync.sender, str(number))
-    resync.converges()
-    resync.receiver.stop()
-    resync.receiver.move_to_new_disk()
-    resync.start(resync.receiver, KEDGE)
-    resync.put(resync.sender, "new", "new")
+    resync.receiver.start()
     resync.converges()
     eventually("nothing stays staged", lambda: resync.progress()[:2] > (0, 0) and not resync.progress()[0])
 
 
-def half_revealed(site, receiver):
-    """The old release refuses the database of a site, or the sync of a twin. This one finishes without the peer."""
-    resync = interrupted(site, receiver, KEDGE, lambda staged, merged, reveals: reveals,
+def half_revealed(site, receiver, first):
+    """The other release finishes the merge without the peer."""
+    before, after = RELEASES[first]
+    resync = interrupted(site, receiver, before, lambda staged, merged, reveals: reveals,
                          900000 if receiver == "site" else 300000)
-    server, before = resync.receiver, resync.progress()
-    resync.start(server, OLD)
-    if receiver == "site":
-        eventually("the old release exits", lambda: not server.is_running())
-        require("it reports a failure", server.process.returncode > 0)
-    else:
-        eventually("the old release does not sync the twin", lambda: any(
-            row["site"] == "shop" and row["engine"] == "failed" for row in status(server).get("sites", [])))
-        server.stop()
-    require("it has left the merge as it was", resync.progress() == before)
-    resync.start(server, KEDGE)
+    resync.start(resync.receiver, after)
     if receiver == "site":
         require("the first response has all objects", len(resync.served()) == OBJECTS)
     eventually("the merge is finished", lambda: resync.progress() == (0, OBJECTS, 0))
-    server.stop()
-    resync.start(server, OLD)
+    resync.receiver.stop()
+    resync.start(resync.receiver, before)
     resync.sender.start()
     resync.converges()
 
 
-SHORT = ["half_revealed:site", "half_revealed:twin", "staged:twin", "half_merged:site"]
-LONG = [f"{name}:{side}" for name in ("half_revealed", "staged", "half_merged") for side in ("site", "twin")]
+SHORT = ["half_revealed:site:new", "half_revealed:twin:old", "staged:twin:new", "staged:site:old"]
+LONG = [f"{name}:{side}:{first}" for name in ("half_revealed", "staged") for side in ("site", "twin")
+        for first in RELEASES]
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT, parallel=4))

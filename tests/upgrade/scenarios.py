@@ -2,29 +2,25 @@
 # SPDX-License-Identifier: Apache-2.0
 """scenarios.py KEDGE [--long | SCENARIO...] : upgrades from the release in OLD_KEDGE, and downgrades to it again.
 
-The scenarios check the promises of docs/how-to/upgrade.md. Those that also apply to release 0.2.0 use etcdctl, because
-that release has no JSON API. It has no users, pairs or hubs on etcd either.
+The scenarios check the promises of docs/how-to/upgrade.md and downgrade.md.
 """
 import base64
-import contextlib
 import json
 import pathlib
 import random
 import re
 import subprocess
 import sys
-import threading
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from checks import eventually, happens, require  # noqa: E402
-from machines import (KEDGE, PREFIX, TWIN, Etcd, Ledger, Member, alerts, becomes_healthy, encode,  # noqa: E402
-                      old_program, run_all, single, start_hub, status, values)
+from machines import (KEDGE, PREFIX, TWIN, Etcd, Ledger, Member, becomes_healthy, encode,  # noqa: E402
+                      old_program, run_all, single, start_hub, status, values, writing)
 
 OLD = old_program()
 RELEASES = {program: re.search(r"kedge Version: (\S+)", subprocess.check_output([program, "version"], text=True))[1]
             for program in (OLD, KEDGE)}
 OTHER = {OLD: KEDGE, KEDGE: OLD}
-HAS_USERS = RELEASES[OLD] != "0.2.0"
 
 
 def start(server):
@@ -62,10 +58,9 @@ class Database:
     def __init__(self, server):
         self.server, self.login = server, []
         self.keys, self.history, self.leases, self.users = {}, {}, {}, []
-        if HAS_USERS:
-            for command in "user add root:secret", "user grant-role root root", "auth enable":
-                self.run(*command.split())
-            self.login = ["--user=root:secret"]
+        for command in "user add root:secret", "user grant-role root root", "auth enable":
+            self.run(*command.split())
+        self.login = ["--user=root:secret"]
         self.put("overwritten", "first")
 
     def run(self, *arguments, stdin=""):
@@ -91,11 +86,10 @@ class Database:
         self.put(name + "/leased", name, f"--lease={lease:x}")
         self.put(name + "/large", name + noise(100000))
         self.run("compact", "--physical", str(self.compacted))
-        if HAS_USERS:
-            self.users.append(name)
-            for command in (f"user add {name}:secret", f"role add {name}", f"user grant-role {name} {name}",
-                            f"role grant-permission {name} read {name}/ --prefix"):
-                self.run(*command.split())
+        self.users.append(name)
+        for command in (f"user add {name}:secret", f"role add {name}", f"user grant-role {name} {name}",
+                        f"role grant-permission {name} read {name}/ --prefix"):
+            self.run(*command.split())
         self.listing = self.run("get", "--prefix", "")
 
     def check(self, server):
@@ -121,7 +115,7 @@ class Database:
 
 def stored_data(site):
     """Each release opens what the other one has left after a stop and after a kill, and restores its snapshots."""
-    site.program, site.flags = OLD, {"single": ["--bcrypt-cost=4"] if HAS_USERS else []}
+    site.program, site.flags = OLD, {"single": ["--bcrypt-cost=4"]}
     server = single(site)
     database = Database(server)
     for step, end in enumerate((server.stop, server.stop, server.kill, server.kill)):
@@ -142,26 +136,6 @@ def stored_data(site):
         restored.kill()
 
 
-@contextlib.contextmanager
-def writing(members, acknowledged):
-    """Writes through each member in the background, and adds the acknowledged names to a set."""
-    def write(member):
-        while not is_over.wait(0.1):
-            name = random.randbytes(8).hex()
-            with contextlib.suppress(OSError):
-                member.call("kv/put", key=encode("/load/" + name))
-                acknowledged.add(name)
-    is_over, threads = threading.Event(), [threading.Thread(target=write, args=[member]) for member in members]
-    for thread in threads:
-        thread.start()
-    try:
-        yield
-    finally:
-        is_over.set()
-        for thread in threads:
-            thread.join()
-
-
 def change_release(site, machine, ledger):
     """The peer of a member writes in the meantime, so that the member has to catch up."""
     peer = {site.a: site.b, site.b: site.a}.get(machine)
@@ -171,9 +145,6 @@ def change_release(site, machine, ledger):
     machine.program = OTHER[machine.program]
     machine.start()
     site.in_sync()
-    if peer and peer.program == KEDGE and RELEASES[machine.program] == "0.3.0":
-        eventually("a downgrade to 0.3.0 looks like a restore", lambda: "restored" in peer.incidents())
-        peer.must("pair", "acknowledge")
 
 
 def check_replication(site, hub, ledger):
@@ -217,11 +188,7 @@ def pair(site, order):
             require(f"after the change of the {name}, no write is lost: {lost}", not lost)
             require(f"there is no incident: {member.incidents()}", not member.incidents())
             require("no database was set aside", not list(member.directory.glob("kedge.db.apart-*")))
-        for server in a, b, hub:
-            if server is b and RELEASES[b.program] == "0.4.0":  # In that release, a former leader may keep this alert.
-                eventually("the follower has no other problem", lambda: status(b) and alerts(b) <= {"KedgeSiteAway"})
-            elif RELEASES[server.program] != "0.3.0":
-                becomes_healthy(server)
+        becomes_healthy(a, b, hub)
     require("the load has run", acknowledged)
     for server in a, b, hub:
         server.must("check")
@@ -347,9 +314,7 @@ def hub_and_site(site, kind, first):
         leave_work(link, f"step{step}")
         server.stop()
         start_other_release(server)
-        # Up to 0.4.0, a running site may omit the reason if it is disconnected for the same reason twice.
-        if server is link.site or link.site.program == KEDGE:
-            link.require("the pause is kept", lambda: "paused" in status(link.site)["hub"])
+        link.require("the pause is kept", lambda: "paused" in status(link.site)["hub"])
         finish_work(link, f"step{step}")
         if hub.program != link.site.program:
             check_new_site(Link(site, hub, store, f"new{step}", link.site.program))
@@ -361,7 +326,4 @@ def hub_and_site(site, kind, first):
 SHORT = ["stored_data", "hub_and_site:sqlite:hub", "hub_and_site:etcd:site", "pair:follower,hub,leader,witness"]
 LONG = [*SHORT, "hub_and_site:sqlite:site", "hub_and_site:etcd:hub", "pair:witness,leader,follower,hub"]
 
-chosen = LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT
-if RELEASES[OLD] == "0.2.0":
-    chosen = [scenario for scenario in chosen if not re.search("etcd|pair", scenario)]
-sys.exit(run_all(globals(), chosen))
+sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT))
