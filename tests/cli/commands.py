@@ -200,7 +200,7 @@ def check_examples(commands, recorder):
 
 
 def check_requests(recorder):
-    recorder.answer = '{"version": "0.4.0"}'
+    recorder.answer = '{"version": "0.7.0"}'
     for line, request in {
         "resume --hold=true": "resume --hold",
         "resume --hold true --site=a": "resume --hold --site a",

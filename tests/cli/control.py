@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""control.py KEDGE [SCENARIO...] : the requests on the control socket, also between this release and $OLD_KEDGE,
-which must be 0.4.0 or newer."""
+"""control.py KEDGE [SCENARIO...] : the requests on the control socket, also between this release and $OLD_KEDGE."""
 import json
 import pathlib
 import socket
@@ -19,7 +18,7 @@ VALUES = {"--site": "shop", "--peer": "shop", "--kind": "configmaps", "--limit":
           "--valid": "1m", "--peer-address": "127.0.0.1:2", "--policy": "safe"}
 LOCATION_FLAGS = {"--data-dir", "--config-file", "--control-socket"}
 OFFLINE_FLAGS = {"--unused"}  # With these, the command only works on files.
-UNLISTED_FLAGS = {"status": "--site", "peers": "--site", "trace": "--site", "pending list": "--all"}
+UNLISTED_FLAGS = {"pending list": "--all"}
 # The words without which a command does not reach the server.
 NEEDS = {"conflicts resolve": [KEY, "--take", "shop"], "pair set": ["--witness", "127.0.0.1:1"],
          "site remove": ["shop", "--purge", "--dry-run"], "site set": ["shop", "--namespaces", "x", "--dry-run"]}
@@ -38,10 +37,10 @@ def send(member, words):
 
 
 class Relay:
-    """Stands between commands and a server, and records the requests. It can report another version."""
+    """Stands between commands and a server, and records the requests."""
 
     def __init__(self, member):
-        self.member, self.requests, self.version = member, [], None
+        self.member, self.requests = member, []
         self.config = member.directory.with_suffix(".yaml")
         self.config.write_text(f"data-dir: {member.directory}\ncontrol-socket: {member.directory}.relay\n")
         self.listener = socket.create_server(f"{member.directory}.relay", family=socket.AF_UNIX)
@@ -56,8 +55,6 @@ class Relay:
                 words = request[:-2].decode().split("\0")
                 self.requests.append(words)
                 status, text = send(self.member, words)
-                if words[0] == "status" and self.version is not None:
-                    text = json.dumps({"version": self.version})
                 connection.sendall(f"{status}\n{text}".encode())
 
     def run(self, program, words):
@@ -135,31 +132,5 @@ def refusals(site):
     require("the audit trail has no token", "s3cret" not in hub.log.read_text())
 
 
-def typed_words(site):
-    """The commands of 0.2.0 and 0.3.0 send their words as they were typed."""
-    hub = synced_hub(site)
-    for line in ["status --site=shop --output=json", "conflicts --site shop list -n shop -o json",
-                 "conflicts list -n=shop --limit=5 --json", "pending --output json list --all",
-                 "diff --peer --output json", "diff --json --peer", "diff --full --peer shop --json",
-                 "diff --peer=shop --json", "diff --peer --site shop --json",
-                 f"wait --for=delivered --timeout 1m {KEY} --output json", "pause --output=json",
-                 "resume --output json --hold"]:
-        status, text = send(hub, line.split())
-        require(f"`{line}` prints JSON: {text}", status == 0 and text.startswith("{"))
-    require("--peer selects the site", "oslo" in send(hub, ["diff", "--peer", "oslo"])[1])
-
-
-def ignored_flags(site):
-    """These are all the flags that a released server would ignore."""
-    relay = Relay(site.create()[0])
-    for line in ["pair replace --address 127.0.0.1:1", "pair switchover --dry-run", "pair go-on --dry-run",
-                 "pair promote --force --dry-run"]:
-        for relay.version, is_sent in ("0.3.0", False), ("", False), ("0.4.0", True), ("0.10.0", True):
-            done = relay.run(KEDGE, line.split())
-            require(f"`{line}` is sent to version {relay.version!r}: {is_sent}",
-                    any(request[0] == "pair" for request in relay.requests) == is_sent and (is_sent or done.returncode))
-            require("the refusal has a remedy", ("Restart the server" in done.stderr) == (relay.version == "0.3.0"))
-
-
-sys.exit(run_all(globals(), sys.argv[2:] or [
-    "table:new:new", "table:old:new", "table:new:old", "refusals", "typed_words", "ignored_flags"], parallel=2))
+sys.exit(run_all(globals(), sys.argv[2:] or ["table:new:new", "table:old:new", "table:new:old", "refusals"],
+                 parallel=2))

@@ -24,7 +24,7 @@ ok "and is named" says 'no-such-flag' "$work/out"
 
 # --- rules --------------------------------------------------------------------------------------
 cat >"$work/rules.yaml" <<'YAML'
-profile: shared
+profile: twin
 namespaces:
   - namespace: payments
     home: berlin
@@ -42,6 +42,13 @@ printf 'rules:\n  - key: pods\n    winners: {spec: clod}\n' >"$work/wrong.yaml"
 "$kedge" rules check "$work/wrong.yaml" >"$work/out" 2>&1
 ok "a rule file that is wrong" [ $? = 1 ]
 ok "is told with the line and what may stand there" says 'line 3.*clod.*cloud' "$work/out"
+echo 'profile: shared' >"$work/shared.yaml"
+"$kedge" rules check "$work/shared.yaml" >"$work/out" 2>&1
+ok "a rule file for the profile shared is accepted" [ $? = 0 ]
+ok "with a warning" says 'the rule file has no effect' "$work/out"
+echo 'gates: {hub-manages: [shop]}' >>"$work/shared.yaml"
+"$kedge" rules check "$work/shared.yaml" >"$work/out" 2>&1
+ok "unless it limits the hub" [ $? = 1 ]
 "$kedge" rules check "$work/none.yaml" >"$work/out" 2>&1
 ok "a rule file that is not there" [ $? = 1 ]
 ok "and is named" says 'none.yaml: No such file' "$work/out"
@@ -55,9 +62,9 @@ ok "and by the built-in table, by the name that people know" says '^rule *minion
 "$kedge" rules explain secrets/kube-system/k3s-serving >"$work/out"
 ok "a credential that new sites keep is explained as an exception" says '^exception .*not replicated' "$work/out"
 ok "another Secret is not" omits '^exception' "$kedge" rules explain secrets/shop/k3s-serving
-"$kedge" rules show --profile shared --output json >"$work/out"
-ok "the table comes as JSON" [ "$(jq -r .profile "$work/out")" = shared ]
-ok "with all its rows" [ "$(jq '.rules | length' "$work/out")" -gt 50 ]
+"$kedge" rules show --profile twin --output json >"$work/out"
+ok "the table comes as JSON" [ "$(jq -r .profile "$work/out")" = twin ]
+ok "with all its rows" [ "$(jq '.rules | length' "$work/out")" -gt 20 ]
 "$kedge" rules show --profile both 2>"$work/out"
 ok "a profile that is none is exit status 2" [ $? = 2 ]
 "$kedge" rules 2>"$work/out"
@@ -325,14 +332,15 @@ ok "nor its folder" [ "$(stat -c %a "$work/hub/sync")" = 700 ]
 ok "the hub's certificate is by its CA" eval 'openssl x509 -in "$work/hub/sync/ca.pem" -out "$work/hub-ca.crt" &&
 	openssl verify -purpose sslserver -verify_hostname kedge-hub -CAfile "$work/hub-ca.crt" "$work/hub/sync/hub.pem" >/dev/null'
 ok "and valid where the clock says 1970" openssl verify -attime 3600 -CAfile "$work/hub-ca.crt" "$work/hub/sync/hub.pem" >/dev/null
-site add paris --profile shared --output json
+site add paris --profile shared
+ok "the profile shared is exit status 2" [ $? = 2 ]
+site add paris --profile twin --output json
 ok "the next token has the same addresses" [ $? = 0 ]
-ok "the profile shared gets a warning" says deprecated "$work/second"
 ok "and JSON is JSON" eval '[ "$(jq -r .name "$work/out")" = paris ] && [ "$(jq .validSeconds "$work/out")" = 86400 ]'
 site list
 ok "site list" says '^berlin  *invited  *twin  *20' "$work/out"
 site list --output json
-ok "as JSON, too" eval '[ "$(jq -r ".[1].profile" "$work/out")" = shared ] && [ "$(jq length "$work/out")" = 2 ]'
+ok "as JSON, too" eval '[ "$(jq -r ".[1].profile" "$work/out")" = twin ] && [ "$(jq length "$work/out")" = 2 ]'
 site add Berlin
 ok "a name that is no DNS label is refused" [ $? = 1 ]
 ok "with what is wrong" says 'upper-case' "$work/second"
@@ -344,7 +352,7 @@ site replace rome
 ok "a site that is not there is not replaced" [ $? = 1 ]
 site replace berlin --output json
 ok "site replace" [ "$(jq -r .name "$work/out")" = berlin ]
-site replace berlin --profile shared
+site replace berlin --profile twin
 ok "a site keeps its profile" [ $? = 2 ]
 site rotate-ca
 ok "a hub has one CA" says 'has one CA' "$work/out"
@@ -413,11 +421,10 @@ ok "a hub ends when it is told" ends_soon
 kill -9 "$pid" 2>/dev/null
 wait "$pid"
 ok "with status 0" [ $? = 0 ]
-printf 'profile: shared\nrules:\n- {key: secrest, flow: never}\ngates: {sites: [{site: berlni, secrets: hold}]}\n' \
+printf 'profile: twin\nrules:\n- {key: secrest, flow: never}\ngates: {sites: [{site: berlni, secrets: hold}]}\n' \
 	>"$work/rules.yaml"
 ok "a rule file that is for nobody here is taken" start "$work/hub2" --sync-listen "$sync" --sync-rules "$work/rules.yaml"
 ok "but the log has its doubts on names" says 'did you mean secrets' "$work/log"
-ok "... on the profile" says 'the rule file has no effect' "$work/log"
 ok "... and on sites" says 'gates for an unknown site.*berlni' "$work/log"
 "$kedge" status --data-dir "$work/hub2" --output json >"$work/warnings"
 ok "status has the warnings" says 'gates for an unknown site.*berlni' "$work/warnings"

@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # api_services.sh [api] [addresses] : APIServices and the addresses of Services, with real API servers and Helm.
-# With OLD_KEDGE, the site starts with that program of release 0.4.0, and is then upgraded.
 # FLEET_FLAGS has more flags for `kedge fleet serve`. Ends with "N passed, N failed".
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -75,13 +74,6 @@ test_api() {
 	check "the Placement is created" place probe
 	check "Helm installs" release install probe "$work/chart"
 	check "the twin has the APIService" eventually prints 1 carrier .spec.versionPriority
-	if [ -n "${OLD_KEDGE:-}" ]; then
-		check "the old site is in sync" eventually is_even berlin
-		check "the old site reports nothing" prints null carrier .status.conditions
-		check "the old site is not ready" placement_site_reaches probe berlin Progressing
-		kedge_stop "$work/berlin"
-		site_start berlin
-	fi
 	check "the site refuses it" eventually prints RefusedBySite carrier '.status.conditions[0].reason'
 	check "the site is not ready" placement_site_reaches probe berlin Progressing
 	check "the site keeps its own" prints "$own" get site '{.metadata.uid} {.spec}' apiservice $api
@@ -140,7 +132,7 @@ test_addresses() {
 
 [ $# -gt 0 ] || set -- api addresses
 fleet_hub_start
-kedge=${OLD_KEDGE:-$kedge} fleet_site_start berlin
+fleet_site_start berlin
 # shellcheck disable=SC2086 # The flags are separate words.
 fleet_serve_start --service-node-port-range 30050-30051 ${FLEET_FLAGS:-}
 fleet_label_site berlin tier=test

@@ -2,8 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # gates.sh [VERSION...] : a stage must not pass while its site holds a delivered object for approval. Each VERSION adds
-# a site of that release. Stubs replace the API server and the controller managers. They use etcd's JSON API, which
-# release 0.2.0 lacks.
+# a site of that release. Stubs replace the API server and the controller managers.
 # HUB=sqlite (the default) or HUB=etcd. Ends with "N passed, N failed".
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)

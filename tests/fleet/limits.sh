@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# limits.sh : delivery to a site with the gate hub-manages, with real API servers and Helm; the loss of its database, a
-# restore and a downgrade. HUB=sqlite (the default) or HUB=etcd. PARTS selects doctor, delivery or losses.
+# limits.sh : delivery to a site with the gate hub-manages, with real API servers and Helm; the loss of its database,
+# and a restore. HUB=sqlite (the default) or HUB=etcd. PARTS selects doctor, delivery or losses.
 # Ends with "N passed, N failed".
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=tests/fleet/lib.sh
 . "$root/tests/fleet/lib.sh"
-old=$("$root/tests/upgrade/build.sh" 0.5.0) || exit
 HELM=${HELM:-$("$root/tests/fleet/clients/build.sh" helm)/helm} || exit
 export HELM_CACHE_HOME=$work/helm HELM_CONFIG_HOME=$work/helm HELM_DATA_HOME=$work/helm
 LEVEL='pod-security.kubernetes.io/enforce'
@@ -21,13 +20,6 @@ has_key() { store get --keys-only "$1" | grep .; }
 release() { "$HELM" --kubeconfig "$fleet_kubeconfig" upgrade --install app "$work/chart" -n shop --create-namespace --wait --timeout 4m; }
 create_namespace() {
 	at_site berlin create -f - <<<"{apiVersion: v1, kind: Namespace, metadata: {name: $1, labels: {name: $1, $LEVEL: baseline}}}"
-}
-refuses_to_start() { # PROGRAM SITE
-	local url
-	url=$(endpoint_of "$work/$2")
-	! timeout 60 "${bare[@]}" "$1" serve --data-dir "$work/$2/data" --listen-client-urls "$url" --advertise-client-urls "$url" \
-		--sync-rules "$work/rules.yaml" >"$work/refusal" 2>&1 && ! grep 'ready to serve' "$work/refusal" &&
-		grep hub-manages "$work/refusal"
 }
 
 # The chart has every kind that the gate allows.
@@ -84,7 +76,7 @@ delivery() {
 	once "a label of the Namespace is held" placement_site_reaches shop berlin Held
 	fleet label namespace shop team- >/dev/null
 	once "the hub can withdraw it" placement_site_reaches shop berlin Ready
-	for pair in berlin=shop plain=everything old=unknown; do
+	for pair in berlin=shop plain=everything; do
 		once "the Site objects show $pair" eventually prints "${pair#*=}" column "${pair%=*}"
 	done
 	fleet_serve_stop
@@ -109,7 +101,6 @@ losses() {
 	store put $own 1 >/dev/null
 	once "the hub has the site's objects" berlin wait $own
 	kedge_stop "$work/berlin"
-	once "release 0.5.0 refuses to run without the limit" refuses_to_start "$old" berlin
 	rm "$work"/berlin/data/kedge.db*
 	site_start berlin
 	once "a site that has lost its database recovers by itself" eventually has_key $own
@@ -135,14 +126,8 @@ losses() {
 echo 'gates: {hub-manages: [shop]}' >"$work/rules.yaml"
 # The gate must have no effect at a hub. In tests/shop, the hub has no rule file.
 fleet_hub_start --sync-rules "$work/rules.yaml"
-for name in berlin plain old; do site_invite $name; done
+for name in berlin plain; do site_invite $name; done
 site_start berlin --sync-rules "$work/rules.yaml"
 site_start plain
-kedge=$old site_start old
-if [ "${HUB:-}" != etcd ]; then
-	site_invite common shared
-	site_start common && kedge_stop "$work/common"
-	once "another profile does not turn the limit off" refuses_to_start "$kedge" common
-fi
 for part in ${PARTS:-doctor delivery losses}; do $part; done
 finish

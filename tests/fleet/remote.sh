@@ -8,7 +8,7 @@ set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=tests/fleet/lib.sh
 . "$root/tests/fleet/lib.sh"
-old=$("$root/tests/upgrade/build.sh" 0.5.0) || exit $?
+old=$("$root/tests/upgrade/build.sh") || exit $?
 HELM=${HELM:-$("$root/tests/fleet/clients/build.sh" helm)/helm} || exit $?
 export HELM_CACHE_HOME=$work/helm HELM_CONFIG_HOME=$work/helm HELM_DATA_HOME=$work/helm
 pki=$work/fleet/pki
@@ -43,7 +43,6 @@ is_same() { diff <(outcome "$kedge" fleet "${@:2}") <(outcome as "$@"); } # USER
 is_denied() { ends_with 1 'is forbidden' as "$@"; }
 has_line() { jq -es "any($2)" "$1"; } # FILE FILTER
 api_service_field() { fleet get apiservice $api_service -o "jsonpath={$1}"; }
-is_unregistered() { ends_with 1 NotFound kubectl --kubeconfig "$work/admin.conf" --context "$1" get apiservice $api_service; }
 
 request() { # USER PATH [FLAGS...]: prints the HTTP status
 	curl -s --noproxy '*' --cacert "$pki/ca.crt" --cert "$work/$1.crt" --key "$work/$1.key" -o /dev/null \
@@ -223,30 +222,23 @@ case_servers() {
 case_downgrade() {
 	local before
 	second_start "$old"
-	check "0.5.0 tries to mark the API unavailable" eventually grep -q "$api_service.*Always" "$work/second/log"
+	check "commands work beside the last release" eventually as vera status shop
+	check "that release answers them too" eventually as vera status shop --context second
 	before=$(api_service_field .metadata.resourceVersion)
-	check "commands work beside 0.5.0" as vera status shop
-	check "0.5.0 refuses them" ends_with 1 'newer than 0.5.0' as ann approve shop --context second
 	check "Helm works at the new server" helm_works first
 	check "Helm works at the old server" helm_works second
-	check "the commands of 0.5.0 work" "$old" fleet status shop
+	check "the commands of the last release work" "$old" fleet status shop
 	check "the servers do not overwrite the APIService" prints "$before" api_service_field .metadata.resourceVersion
-	fleet_serve_stop
-	check "a server that stops removes it" is_unregistered second
 	end_process "$work/second/kedge.pid" KILL
-	fleet_serve_start
-	check "it is registered again" as vera status shop
 	fleet_serve_stop KILL
 	kedge=$old fleet_serve_start
-	check "0.5.0 removes it after a crash" eventually is_unregistered first
+	check "commands work after the downgrade" eventually as vera status shop
 	check "discovery is complete" eventually fleet api-resources
 	check "Helm works after the downgrade" helm_works first
-	check "the command names the cause" ends_with 1 'newer than 0.5.0' as vera status
-	check "0.5.0 does not warn about the Service" omits kedge-commands placement_field shop .warning
 }
 
 mkdir "$work/fleet"
-"$old" fleet init --dir "$pki" --address "127.0.0.1:$fleet_port" >/dev/null || die "0.5.0 creates no directory"
+"$old" fleet init --dir "$pki" --address "127.0.0.1:$fleet_port" >/dev/null || die "the last release creates no directory"
 cp -r "$pki" "$work/second-pki"
 add_user vera viewers
 add_user ann approvers
@@ -254,7 +246,7 @@ add_user admin system:masters
 fleet_hub_start --audit-log-path "$work/trail"
 fleet_site_start rome
 fleet_serve_start
-check "the certificates of 0.5.0 are sufficient" diff -r -x 'audit.log*' "$pki" "$work/second-pki"
+check "the certificates of the last release are sufficient" diff -r -x 'audit.log*' "$pki" "$work/second-pki"
 grant viewers '{apiGroups: ["*"], resources: ["*"], verbs: [get, list, watch]}'
 grant approvers '{apiGroups: [commands.kedge.dev], resources: [placements, placements/approve, placements/reset],
 	resourceNames: [shop], verbs: [list, create]}'

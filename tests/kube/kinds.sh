@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # kinds.sh [--kedge PROGRAM]: whether the rules know each kind that the pinned Kubernetes stores, those included that
-# are off by default: a row of the shared table for it, and the names that kubectl takes. What an apiserver serves
+# are off by default: the names that kubectl takes for it. What an apiserver serves
 # stands in its module, with the prefixes under which it stores what has another name. KUBE selects a newer version.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -40,11 +40,9 @@ passed=0 failed=0
 while read -r group plural names; do
 	place=/registry/$(stored "$group" "$plural")/a/b
 	for name in "$plural" ${names//,/ }; do
-		said=$("$kedge" rules explain "$name/a/b" --profile shared) || said=
+		said=$("$kedge" rules explain "$name/a/b") || said=
 		if ! grep -qxF "key        $place" <<<"$said"; then
 			echo "FAILED: $name is not taken for $place: a row is missing in sync/core/rules/kinds.c"
-		elif grep -q '^rule  *\* ' <<<"$said"; then
-			echo "FAILED: the shared table does not know $plural ($group): see what it is, and give it a row"
 		else
 			passed=$((passed + 1))
 			continue

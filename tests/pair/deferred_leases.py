@@ -2,8 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """deferred_leases.py KEDGE [SCENARIO...] : which short leases a pair with `light-leases` keeps, and when it
 protects the holder of a Kubernetes Lease.
-
-tests/upgrade/run.sh runs `peer_without_option:old`, with kedge 0.4.0 in OLD_KEDGE.
 """
 import json
 import os
@@ -12,7 +10,7 @@ import urllib.error
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import require  # noqa: E402
-from machines import encode, old_program, run_all  # noqa: E402
+from machines import encode, run_all  # noqa: E402
 
 FLAGS = ["--pair-light-writes", "--light-leases"]
 LEASE = "/registry/leases/shop/operator"
@@ -63,14 +61,8 @@ def switchover(site):
     site.reports_nothing()
 
 
-def peer_without_option(site, release="new"):
+def peer_without_option(site):
     a, b = create(site, FLAGS[:1])
-    if release == "old":
-        b.stop()
-        b.program = old_program()
-        b.start()
-        site.lead(a)
-        a.put("old")  # The pair defers nothing before its first commit.
     a.call("lease/grant", ID=1, TTL=15)
     require("the peer has committed the lease", leases_on_disk(site, b) == {1})
     a.start()

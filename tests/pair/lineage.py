@@ -3,7 +3,7 @@
 """lineage.py KEDGE [--long | SCENARIO...] : a pair keeps its data when members are restored, copied or cloned.
 
 Each scenario has its own pair on the loopback interface, and several run at once. --long runs the slow scenarios
-instead of the quick ones. tests/upgrade/run.sh runs `deferred_with_old_peer`, with kedge 0.3.0 in OLD_KEDGE.
+instead of the quick ones.
 """
 import json
 import os
@@ -17,7 +17,7 @@ import time
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from checks import Failed, Skipped, eventually, happens, require, soon  # noqa: E402
 from freezing import freeze  # noqa: E402
-from machines import EVENT, KEDGE, PREFIX, TWIN, Hub, Member, encode, old_program, run_all, values  # noqa: E402
+from machines import EVENT, KEDGE, PREFIX, TWIN, Hub, Member, encode, run_all, values  # noqa: E402
 
 SCRIPT = os.path.abspath(__file__)
 BULK_MB = 12
@@ -523,33 +523,6 @@ def deferred_at_an_idle_site(site):
     time.sleep(WATCHDOG_SECONDS)  # lets sync finish its own commits
     site.a.put(EVENT + ".last", core_object("Event"))
     require("the hub gets the Event", happens(lambda: EVENT + ".last" in hub.events(), 120))
-
-
-def deferred_with_old_peer(site, leads):
-    """A member goes back to release 0.3.0 after the pair has deferred a write. From then on, nothing is deferred."""
-    old = old_program()
-    create_with_event(site, witness=True)
-    a, b = site.a, site.b
-    b.stop()
-    b.program, b.flags = old, []
-    b.start()
-    site.in_sync()
-    a.must("pair", "acknowledge")  # the downgrade looks like a restore
-    keys = ["old", EVENT]
-    for survivor in a, b:
-        site.lead(a if leads == "new" else b)
-        for member in a, b:
-            keys.append(f"{EVENT}.{len(keys)}")
-            member.put(keys[-1], core_object("Event"))
-        seen = site.in_sync()[0].revision()
-        site.crash()
-        survivor.start()
-        survivor.becomes("leads alone")
-        require(f"{survivor.directory.name} has every Event on its disk", survivor.keys() == set(keys))
-        require("the revision continues", survivor.revision() == seen)
-        (b if survivor is a else a).start()
-        site.serves(*keys)
-    require("there is no incident", not a.incidents())
 
 
 QUICK = """no_space ordinary_rejoins restored_witness clones_used_the_vote stale_member:safe stale_member:available

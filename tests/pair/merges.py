@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """merges.py KEDGE [--long | SCENARIO...] : clients see all of a large resync or split-brain merge, or none of it.
 
-tests/upgrade/run.sh runs the scenarios whose names begin with `old_`, with kedge 0.5.0 in OLD_KEDGE.
+tests/upgrade/run.sh runs the scenarios whose names begin with `old_`, with an earlier release in OLD_KEDGE.
 """
 import contextlib
 import http.client
@@ -134,7 +134,7 @@ def small_merge(site, old=None):
         getattr(site, old).program = old_program()
     split(site)
     write_bulk(b, 12)
-    with contextlib.nullcontext() if old == "a" else all_or_nothing(a, objects=12):
+    with all_or_nothing(a, objects=12):
         a.start()
         is_merged(site, 12)
     require("one commit is enough", WAITS not in a.log.read_text())
@@ -435,7 +435,7 @@ def old_peer(site, member):
 
 
 def old_member_takes_over(site):
-    """The newer member takes the leadership back, and finishes the resync without the hub."""
+    """The pair finishes the resync without the hub."""
     old = old_program()
     hub = prepare_resync(site)
     a, b = site.a, site.b
@@ -452,16 +452,9 @@ def old_member_takes_over(site):
     is_merged(site)
 
 
-def old_release_refuses(site):
+def old_release_finishes(site):
     old = old_program()
     a, b = interrupt_merge(site)
-    a.program = old
-    a.start()
-    require("the old release refuses the database", a.process.wait(60))
-    a.program = site.program
-    site.start()
-    a.put("after the merge")
-    site.stop()
     a.program = b.program = old
     site.start()
     is_merged(site)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""settings.py KEDGE [SCENARIO...] : new addresses and a new policy for a pair. OLD_KEDGE is release 0.5.0."""
+"""settings.py KEDGE [SCENARIO...] : new addresses and a new policy for a pair. OLD_KEDGE is the last release."""
 import os
 import shutil
 import subprocess
@@ -184,11 +184,7 @@ def participant_misses_commit(site, new, release="current"):
     a, b = site.create(witness=True, policy=OTHER[new])
     interrupt(site, new, lambda: freeze(b.process))
     site.crash()
-    if release == "old":
-        b.program = program
-        b.start()
-        require("0.5.0 refuses a pending policy", happens(lambda: not b.is_running()))
-    a.program, b.program = program, KEDGE
+    a.program = program
     restart(b)
     require("the participant does not promise `safe`", b.status()["policy"] == "available")
     a.start()
@@ -212,21 +208,7 @@ def restored_and_replaced(site):
         both_show(site, "policy", expected)
 
 
-def old_peer(site):
-    a, b = site.create(witness=True)
-    b.stop()
-    b.program = old_program()
-    b.start()
-    site.in_sync()
-    refuses(a, "0.5.0", "--policy", "available")
-    both_show(site, "policy", "safe")
-    a.put("after")
-    a.kill()
-    b.becomes("leads alone")
-
-
 SCENARIOS = ["coordinator_dies:safe", "coordinator_dies:available", "policy:safe:a", "policy:available:b",
              "virtual_ip:a", "virtual_ip:b", "swapped", "first_moves", "witness_moves", "peer_address",
-             "participant_misses_commit:safe", "participant_misses_commit:available:old", "restored_and_replaced",
-             "old_peer"]
+             "participant_misses_commit:safe", "participant_misses_commit:available:old", "restored_and_replaced"]
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS, len(SCENARIOS)))

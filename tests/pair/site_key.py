@@ -285,13 +285,9 @@ def old_hub(site):
     hub.start()
     _, a, old = create(site, hub, witness=True)
     replace(a)
-    reports(a, OLD_KEY_VALID)
-    reports(hub, OLD_KEY_VALID)
-    eventually("the old key is still renewed", lambda: "certificate was renewed" in a.log.read_text())
-    syncs(a, hub)
-    restart(hub, KEDGE)
-    has_new_key(a, hub, old)
-    restart(hub, old_program())
+    for program in KEDGE, old_program():
+        has_new_key(a, hub, old)
+        restart(hub, program)
     has_new_key(a, hub, old)
 
 
@@ -303,30 +299,7 @@ def old_peer(site):
     hub.start()
     for member in a, new, a:
         site.lead(member)
-        syncs(member, hub)
-    reports(a, OLD_KEY_VALID)
-    require("the site keeps its key", listed_key(hub) == key_of(old))
-    restart(new, KEDGE)
-    has_new_key(a, hub, old)
-
-
-def old_peer_pause(site):
-    _, a, b = create(site)
-    b.program = old_program()
-    b.start()
-    site.lead(a)
-    done = a.command("pause")
-    require(f"a peer that cannot confirm causes no warning: {done.stderr}", not done.returncode and not done.stderr)
-
-
-def old_replacement(site):
-    site.program = old_program()
-    hub, a, old = create(site)
-    replace(a)
-    for server in hub, a:
-        restart(server, KEDGE)
-    syncs(a, hub)
-    require("the old key stays valid unnoticed", listed_key(hub) == key_of(old) and OLD_KEY_VALID not in alerts(a))
+        has_new_key(member, hub, old)
 
 
 SHORT = ["old_machine_first", "restored_hub", "failover"]

@@ -2,8 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """witness.py KEDGE [PART...] : the witness, `kedge pair set`, and replacing either member.
 
-The parts are port, joining, changes, crashes and hub (the default), and releases, which needs the path of
-kedge 0.3.0 in OLD_KEDGE. Everything runs on the loopback interface.
+The parts are port, joining, changes, crashes and hub. Everything runs on the loopback interface.
 """
 import base64
 import contextlib
@@ -60,7 +59,7 @@ def metric(address, name):
 class Process:
     def spawn(self, *arguments):
         with open(self.name + ".log", "a") as log:
-            self.process = subprocess.Popen([self.program, *arguments, "--data-dir", self.name], stderr=log)
+            self.process = subprocess.Popen([KEDGE, *arguments, "--data-dir", self.name], stderr=log)
         processes.append(self.process)
 
     def kill(self):
@@ -69,15 +68,13 @@ class Process:
 
 
 class Witness(Process):
-    def __init__(self, name, *flags, program=KEDGE):
-        self.name, self.program, self.address, self.http = name, program, free_address(), free_address()
+    def __init__(self, name, *flags):
+        self.name, self.address, self.http = name, free_address(), free_address()
         self.start(*flags)
 
     def start(self, *flags):
-        if self.program == KEDGE:
-            flags += ("--listen-metrics-urls", "http://" + self.http)
-        self.spawn("witness", "--listen", self.address, *flags)
-        assert until(lambda: listens(self.http if self.program == KEDGE else self.address))
+        self.spawn("witness", "--listen", self.address, *flags, "--listen-metrics-urls", "http://" + self.http)
+        assert until(lambda: listens(self.http))
 
     def metric(self, name):
         return metric(self.http, "kedge_witness_" + name)
@@ -101,8 +98,8 @@ class Witness(Process):
 
 
 class Member(Process):
-    def __init__(self, name, program=KEDGE):
-        self.name, self.program, self.http = name, program, free_address()
+    def __init__(self, name):
+        self.name, self.http = name, free_address()
 
     def start(self, *flags):
         url = "http://" + self.http
@@ -110,7 +107,7 @@ class Member(Process):
 
     def pair(self, *arguments):
         """Returns the exit status and the JSON output."""
-        done = subprocess.run([self.program, "pair", *arguments, "--data-dir", self.name, "--output", "json"],
+        done = subprocess.run([KEDGE, "pair", *arguments, "--data-dir", self.name, "--output", "json"],
                               capture_output=True, text=True, timeout=60)
         with open(self.name + ".log", "a") as log:
             log.write(done.stderr)
@@ -137,8 +134,8 @@ def in_sync(a, b):
     return until(lambda: {a.role(), b.role()} == {"leads", "follows"})
 
 
-def make_pair(name, *flags, programs=(KEDGE, KEDGE)):
-    a, b = Member(name + "-a", programs[0]), Member(name + "-b", programs[1])
+def make_pair(name, *flags):
+    a, b = Member(name + "-a"), Member(name + "-b")
     a.address = free_address()
     b.pair("join", a.pair("create", "--address", a.address, *flags)[1]["token"])
     a.start()
@@ -308,39 +305,11 @@ def hub():
     check("the hub has forgotten it", not os.listdir("hub/witness") and witness.metric("pairs") == 1)
 
 
-def releases():
-    released = os.environ["OLD_KEDGE"]
-    for name, at_witness, programs in ("up", KEDGE, (KEDGE, released)), ("down", released, (released, KEDGE)):
-        witness = Witness(name, program=at_witness)
-        a, b = make_pair(name, "--witness", witness.address, programs=programs)
-        current = a if a.program == KEDGE else b
-        check(name + ": set is refused in a mixed pair", current.pair("set", "--witness", "none")[0] == 1)
-        witness.kill()
-        witness.program = released if at_witness == KEDGE else KEDGE
-        witness.start(*(("--token-file", name + "/token") if witness.program == KEDGE else ()))
-        for lost, left in (a, b), (b, a):
-            lost.kill()
-            check(f"{name}: {left.name} takes over", left.becomes("leads alone"))
-            lost.start()
-            in_sync(a, b)
-    check("0.3.0 registers a pair at an open witness", Member("by-old", released).pair(
-        "create", "--address", free_address(), "--witness", Witness("for-old").address)[0] == 0)
-    witness = Witness("released", program=released)
-    a, b = make_pair("back")
-    check("a pair moves to a witness of 0.3.0", a.pair("set", "--witness", witness.address)[0] == 0)
-    b.kill()
-    b.program = released
-    b.start()
-    check("a member goes back to 0.3.0 after the change", in_sync(a, b))
-    a.kill()
-    check("and uses that witness", b.becomes("leads alone"))
-
-
 def main():
-    parts = {part.__name__: part for part in (port, joining, changes, crashes, hub, releases)}
+    parts = {part.__name__: part for part in (port, joining, changes, crashes, hub)}
     with tempfile.TemporaryDirectory() as work:
         os.chdir(work)
-        for name in sys.argv[2:] or ("port", "joining", "changes", "crashes", "hub"):
+        for name in sys.argv[2:] or parts:
             try:
                 parts[name]()
             finally:

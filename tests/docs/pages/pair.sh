@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # pair.sh ACTION [ARGUMENT...] : the preparations and checks of journeys/pair.steps. Run it only on the test machines of
 # run.py: it writes to /usr, /etc and /var.
-# If build/pair-packages has new.deb and old.deb (release 0.3.0), the machines install those packages. Otherwise they
+# If build/pair-packages has new.deb and old.deb (release 0.7.0), the machines install those packages. Otherwise they
 # install the files of the package.
 set -euo pipefail
 tree=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
@@ -38,20 +38,20 @@ install_new() {
 }
 
 install_old_program() {
-	install "$("$tree/tests/upgrade/build.sh" 0.3.0)" /usr/bin/kedge
+	install "$("$tree/tests/upgrade/build.sh" 0.7.0)" /usr/bin/kedge
 }
 
-# Starts over with release 0.3.0, stopped and without data.
+# Starts over with release 0.7.0, stopped and without data.
 install_old() {
 	stop
 	rm -rf $data
 	if [ -f "$packages/old.deb" ]; then install_package old.deb; else install_old_program; fi
-	kedge version | grep 'Version: 0.3.0'
+	kedge version | grep 'Version: 0.7.0'
 	stop
 	rm -rf $data
 }
 
-# Prints the join token. Release 0.3.0 cannot register with a witness that requires a token, so it gets its own.
+# Prints the join token. The pair gets a witness of its own release.
 create_old_pair() {
 	install_old
 	systemd-run --unit=old-witness kedge witness --listen 10.0.0.6:2395 --data-dir /srv/old-witness

@@ -10,16 +10,16 @@ import copy
 import pathlib
 import shutil
 import sqlite3
-import subprocess
 import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 from checks import Failed, eventually, happens, require  # noqa: E402
-from machines import KEDGE, PREFIX, TWIN, Member, encode, hub_and_site, metric, run_all, values  # noqa: E402
+from machines import PREFIX, TWIN, Member, encode, hub_and_site, metric, run_all, values  # noqa: E402
 from recovery import Recovery  # noqa: E402
 from stage import Plan, Stage  # noqa: E402
 
 BLOCK = 4096
+PAGE = 2048
 SUM_FINDING = "log: rows up to revision"
 SETUPS = {"alone": "alone, current snapshot", "site": "site, hub in sync", "pair": "pair, peer in sync",
           "hub": "site, hub in sync"}
@@ -168,37 +168,54 @@ def copied(site):
     eventually("the copy is found to be damaged", lambda: "or are back after their removal" in b.log.read_text())
 
 
-def release_without_sum():
-    return subprocess.check_output([pathlib.Path(__file__).parents[2] / "upgrade/build.sh", "0.6.0"], text=True).strip()
+def crc32c(data):
+    crc = 0xffffffff
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82f63b78 * (crc & 1)
+    return crc ^ 0xffffffff
+
+
+def remove_sum(server):
+    """Leaves the database of a stopped server as release 0.6.0 did: no sum of the rows, and valid page checksums."""
+    path = server.directory / "kedge.db"
+    before = path.read_bytes()
+    with contextlib.closing(sqlite3.connect(path)) as database, database:
+        database.execute("DELETE FROM settings WHERE name IN ('live_revision', 'live_sum')")
+    after = bytearray(path.read_bytes())
+    for number, at in enumerate(range(0, len(after), PAGE), 1):
+        end = at + PAGE - 4  # the place of the checksum (shim/store/vfs/page_sum.h)
+        if after[at:end] != before[at:end]:
+            after[end:end + 4] = crc32c(number.to_bytes(4, "little") + after[at:end]).to_bytes(4, "little")
+    path.write_bytes(after)
+    require("set-up: the database is intact", not server.command("check").returncode)
 
 
 def old_tree(site):
     """A stale root leaves a valid tree without the newest rows. Without a sum, that looks like a rollback."""
     hub, shop = hub_and_site(site)
-    shop.stop()
-    shop.program, expected = release_without_sum(), {name: "x" for name in ("kept", "lost-1", "lost-2", "lost-3")}
-    shop.start()
+    expected = {name: "x" for name in ("kept", "lost-1", "lost-2", "lost-3")}
     for name in expected:
         eventually("the site writes", lambda: shop.call("kv/put", key=encode(PREFIX + name), value=encode("x")))
         if name == "lost-2":
             shop.call("kv/compaction", revision=shop.revision(), physical=True)
     eventually("the hub has every object", lambda: values(hub, TWIN + PREFIX) == expected)
     shop.stop()
+    remove_sum(shop)
     with contextlib.closing(sqlite3.connect(shop.directory / "kedge.db")) as database, database:
         database.execute("DELETE FROM log WHERE rev > (SELECT rev FROM log WHERE key = ?)",
                          [(PREFIX + "kept").encode()])
-    shop.program = KEDGE
     shop.start()
     eventually("both have every object", lambda: values(shop, PREFIX) == values(hub, TWIN + PREFIX) == expected)
 
 
 def without_sum(site):
-    """Release 0.6.0 stores no sum. Its upgraded site then compares with the hub, and also brings a new write."""
+    """Without a sum, a damaged site compares with the hub, and also brings a new write."""
     hub, shop = hub_and_site(site)
     expected, files = {}, []
     for numbers in range(60), range(0, 60, 3):
         shop.stop()
-        shop.program = release_without_sum()
         shop.start()
         for number in numbers:
             expected[str(number)] = f"{len(files)}" * 300
@@ -209,9 +226,10 @@ def without_sum(site):
         shop.start()
         eventually("the site compacts", lambda: shop.call("kv/compaction", revision=shop.revision(), physical=True))
         shop.stop()
+        remove_sum(shop)
         files.append((shop.directory / "kedge.db").read_bytes())
     hub.stop()
-    shop.program, expected["new"] = KEDGE, "new"
+    expected["new"] = "new"
     (shop.directory / "sync/witness").unlink()
     images, tried = {machine: machine.image() for machine in (hub, shop)}, 0
     for at in changed_blocks(*files):

@@ -26,8 +26,8 @@ DAMAGE = {"garbage": lambda content: random.Random(1).randbytes(len(content) or 
 SETTINGS = [
     (("cert.pem", "key.pem"), ["single"]),
     (("kedge.db", "kedge.db-wal", "kedge.db-shm", "kedge.seen", "kedge.users"), ["single", "site", "hub", "member"]),
-    (("pair/*", "[*]/*", "kedge.db.copy", "kedge.donor[*]", "kedge.stand-in", "sync/follows", "sync/old-peer",
-      "sync/pair-*"), ["member"]),
+    (("pair/*", "[*]/*", "kedge.db.copy", "kedge.donor[*]", "kedge.stand-in", "sync/follows", "sync/pair-*"),
+     ["member"]),
     (("sync/sites.agreed", "sync/sites.epoch", "mirrors"), ["etcd"]),
     (("sync/ca.*", "sync/hub.pem", "sync/sites.txt", "sync/advertise", "sync/box.[*]", "sync/paused.[*]",
       "kedge.sock.pods"), ["hub"]),

@@ -90,9 +90,7 @@ for pair in own:oslo hosted:rome; do
 	hub=${pair%:*} name=${pair#*:}
 	check "the advice of an error works at $hub" follows "$hub" conflicts show configmaps/shop/none --site "$name"
 done
-"$kedge" site add common --profile shared --data-dir "$work/own" &>/dev/null
 check "conflicts of a site that has never synced are unknown" exits 1 conflicts list --site new --data-dir "$work/own"
-check "--site accepts a shared site" exits 0 conflicts list --site common --data-dir "$work/own"
 for name in oslo rome; do end_process "$work/$name.pid" KILL; done
 for store in own etcd; do check "$store has the age of a disconnected site" shows $store '.link == "Away" and ."last-sync"'; done
 check "the advice of pause works with several sites" follows own pause --site oslo

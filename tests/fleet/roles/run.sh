@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # run.sh [standard] [teams] [people] [upgrade] : the roles and the admission policy at a real fleet API server.
-# `people` adds Helm and a site with a real control plane. `upgrade` has a hub of release 0.5.0, and emulates the oldest
-# version of Kubernetes. Ends with "N passed, N failed"; exit 77 = the programs cannot be built here.
+# `people` adds Helm and a site with a real control plane. `upgrade` starts with the data of release 0.5.0, which had
+# no roles, and emulates the oldest version of Kubernetes.
+# Ends with "N passed, N failed"; exit 77 = the programs cannot be built here.
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 # shellcheck source=tests/fleet/lib.sh
@@ -179,8 +180,9 @@ await_round() { # NAME: the loop that updates the roles also creates the Site ob
 }
 
 test_upgrade() {
-	local new=$kedge old oldest
+	local new=$kedge old last oldest
 	old=$("$root/tests/upgrade/build.sh" 0.5.0) || exit $?
+	last=$("$root/tests/upgrade/build.sh") || exit $?
 	oldest=1.$(($(kube-apiserver --version | cut -d . -f 2) - 3))
 	sites_stop
 	rm -rf "${work:?}"/*
@@ -202,7 +204,7 @@ test_upgrade() {
 	check "the opt-in lasts without the flag" eventually may view -n shop list deployments
 	check_policy
 
-	restart "$old"
+	restart "$last"
 	check "after a downgrade, the roles work" create_map edit shop ''
 	check "without tokens" may_not edit -n shop create serviceaccounts --subresource token
 	check "and with the policy" policy_refuses "$foreign" create_map edit shop 'labels: {kedge.dev/placement: theirs}'

@@ -6,7 +6,6 @@
 #   writes        APIServices are delivered, and other objects that do not replicate are reported.
 #   connections   The twin's API server connects to no address of the site.
 #
-# With OLD_KEDGE, the hub and the site start with that program of release 0.4.0, and `writes` upgrades them.
 # With HELM, that program also installs a chart. Accepts HUB=etcd. Ends with "N passed, N failed".
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
@@ -32,20 +31,6 @@ api_service() { # GROUP PRIORITY
 	groupPriorityMinimum: 100, versionPriority: $2, service: {namespace: shop, name: web, port: 8443}}}" | tr '\t' ' '
 }
 apply_api() { api_service "$2" "$3" | "$1" apply -f -; } # SERVER GROUP PRIORITY
-
-upgrade() {
-	check "an APIService is written before the upgrade" apply_api twin old.example 1
-	kedge_stop "$work/hub"
-	sleep 2 # The creation time of an object has whole seconds.
-	hub_start
-	check "it is reported" reports v1.old.example=not-sent
-	check "it is changed" eventually twin annotate --overwrite apiservice v1.old.example deliver=now
-	check "the old site does not confirm it" reports v1.old.example=not-confirmed
-	check "the old site is in sync" eventually is_even berlin
-	kedge_stop "$work/berlin"
-	site_start berlin
-	check "the upgraded site has it" has_priority old.example 1
-}
 
 test_delivery() {
 	check "an APIService is created" apply_api twin a.example 1
@@ -75,7 +60,6 @@ test_delivery() {
 
 test_writes() {
 	local all='view=maintained-by-site stray=namespace observed=rule catch-all=rule'
-	[ -z "${OLD_KEDGE:-}" ] || upgrade
 	test_delivery
 	{
 		twin label clusterrole view by=user
@@ -195,10 +179,10 @@ while True:
 [ $# -gt 0 ] || set -- writes connections
 printf 'profile: twin\nrules:\n- {key: configmaps/shop/observed, flow: up}\n' >"$work/rules.yaml"
 page=http://127.0.0.1:$(free_port)
-kedge=${OLD_KEDGE:-$kedge} fleet_hub_start --sync-rules "$work/rules.yaml" --listen-admin-urls "$page"
-kedge=${OLD_KEDGE:-$kedge} site_invite berlin
-"${OLD_KEDGE:-$kedge}" site set berlin --namespaces shop --data-dir "$work/hub/data" >/dev/null
-kedge=${OLD_KEDGE:-$kedge} site_start berlin --sync-rules "$work/rules.yaml"
+fleet_hub_start --sync-rules "$work/rules.yaml" --listen-admin-urls "$page"
+site_invite berlin
+"$kedge" site set berlin --namespaces shop --data-dir "$work/hub/data" >/dev/null
+site_start berlin --sync-rules "$work/rules.yaml"
 "$root/tests/kube/cluster.sh" apiserver "$work/berlin" "$(endpoint_of "$work/berlin")" || die "the site's API server does not start"
 site create namespace shop >/dev/null
 eventually is_even berlin || die "the site is not in sync"

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154,SC2034
-# A pair that release 0.5.0 has set up gets this release, repeats the set-up, and goes back to 0.5.0.
+# A pair that the last release has set up gets this release, repeats the set-up, and goes back.
 
 # shellcheck source=tests/shop/pair.sh
 . "$here/pair.sh"
-DHCP=0 # Release 0.5.0 needs static addresses.
+DHCP=0
 
 install_package() { on "$1" sh -c "DEBIAN_FRONTEND=noninteractive dpkg --force-confold --install /root/$2.deb"; }
 old_machine() {
-	create "$@" && boot "$1" && append "$1" /root/old.deb <"${OLD_DEB:-$("$root/tests/upgrade/build.sh" --package 0.5.0)}" &&
+	create "$@" && boot "$1" && append "$1" /root/old.deb <"${OLD_DEB:-$("$root/tests/upgrade/build.sh" --package)}" &&
 		install_package "$1" old && retry 60 on "$1" kedge status
 }
 old_pair() {
@@ -26,7 +26,7 @@ shop_works() {
 		serves 10.0.0.1:30080 && serves 10.0.0.2:30080 && serves "$VIRTUAL_IP:30080"
 }
 
-verify "release 0.5.0 sets up the pair" old_pair || return
+verify "the last release sets up the pair" old_pair || return
 await "the application is deployed" deploy_web first web 1 30080
 verify "a client writes at the virtual IP" start_client
 await "the shop works" shop_works || return
@@ -35,9 +35,7 @@ for name in second first; do
 	before=$(settings $name)
 	verify "$name is upgraded" install_package $name 'kedge_*' || return
 	verify "the package has changed no setting" prints "$before" settings $name
-	verify "the doctor names four gaps" prints 4 gaps $name
-	verify "the repeated set-up asks for a restart" shows 'systemctl restart k3s' on $name kedge setup k3s
-	verify "so does the doctor" prints 1 gaps $name
+	verify "the set-up is repeated" on $name kedge setup k3s
 	verify "k3s restarts" restart_k3s $name
 	verify "no gap is left" prints 0 gaps $name
 	await "the shop works" shop_works || return

@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Pod access between real hubs and sites, with a mock API server: run.py KEDGE [SCENARIO...]
 
-tests/upgrade/run.sh runs `plain_site:old` and `old_hub`, with release 0.4.0 in OLD_KEDGE.
 The scenario `figures` runs only on request, and prints measurements.
 """
 import json
@@ -18,8 +17,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 from checks import eventually, happens, require  # noqa: E402
-from machines import (PREFIX, TWIN, Member, encode, metric, old_program, run_all, single, start_hub,  # noqa: E402
-                      status, values)
+from machines import PREFIX, TWIN, Member, encode, metric, run_all, single, start_hub, status, values  # noqa: E402
 from peers import LOG, SPDY, TOKEN, ApiServer, Session, Wire, in_background  # noqa: E402
 from ports import free_address  # noqa: E402
 
@@ -298,25 +296,13 @@ def hubs_on_etcd(site):
     eventually("the other hub names the right one", lambda: status(hub)["hub"] in Session(other).line)
 
 
-def plain_site(site, release):
+def plain_site(site):
     hub, shop = start_hub(site), Member(site, "shop")
-    if release == "old":
-        shop.program = old_program()
     hub.invite(shop)
     shop.start()
     replicate(shop, PREFIX + "a", hub, TWIN + PREFIX + "a")
-    refused(Session(hub), *((501, "Upgrade") if release == "old" else (403, "pod-access: off")))
+    refused(Session(hub), 403, "pod-access: off")
     replicate(shop, PREFIX + "b", hub, TWIN + PREFIX + "b")
-
-
-def old_hub(site):
-    current, site.program = site.program, old_program()
-    hub = start_hub(site)
-    site.program = current
-    shop = Shop(site, hub)
-    replicate(shop, PREFIX + "a", hub, TWIN + PREFIX + "a")
-    require("the token stays", TWIN + SECRET not in hub.keys())
-    require("the site names the cause", "Upgrade the hub" in status(shop)["pod-access-problem"])
 
 
 def memory_kib(member):
@@ -346,5 +332,5 @@ def figures(site):
 
 
 SCENARIOS = ["sync_comes_first", "stalled_pod", "hubs_on_etcd", "hub_pair", "site_pair", "stalled_reader", "requests",
-             "broken_link", "refusals", "credentials", "plain_site:current"]
+             "broken_link", "refusals", "credentials", "plain_site"]
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

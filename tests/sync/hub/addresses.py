@@ -15,7 +15,7 @@ import uuid
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 from checks import eventually, happens, require  # noqa: E402
 from machine_reports import Sender, hub_on_etcd, second_hub  # noqa: E402
-from machines import (KEDGE, PREFIX, Hub, Member, becomes_healthy, hub_and_site, old_program, run_all,  # noqa: E402
+from machines import (KEDGE, PREFIX, Hub, Member, becomes_healthy, hub_and_site, run_all,  # noqa: E402
                       start_hub, status, values)
 
 BOOK = "sync/box._addresses"
@@ -233,38 +233,7 @@ def proxy(site):
     syncs(shop, hub)
 
 
-def old_release(site):
-    old, other = old_program(), site.new_address()
-    hub, shop = hub_and_site(site, "--sync-advertise", other)
-    shows(hub, shop="current")
-    restart(shop, old)
-    syncs(shop, hub)
-    shows(hub, shop="unknown")
-    hub.flags = hub.flags[:2]
-    restart(hub, old)
-    restart(shop, KEDGE)
-    syncs(shop, hub)
-    knows(shop, hub.sync_address, other)
-    restart(shop, old)
-    shop.must("join", "--replace", hub.ask("site", "add", "renamed")["token"])
-    restart(shop, KEDGE)
-    require("a join with the old release ends the list", "known-addresses" not in status(shop))
-
-
-def old_member(site):
-    old, hub, new = old_program(), start_hub(site), site.new_address()
-    site.program = old
-    a, b = site.create(witness=True, hub=hub)
-    restart(a, KEDGE)
-    site.lead(a)
-    configure(hub, new)
-    eventually("the old member stores the list", lambda: new in (b.directory / BOOK).read_text())
-    site.lead(b)
-    syncs(b, hub)
-    shows(hub, shop="unknown")
-
-
 if __name__ == "__main__":
     sys.exit(run_all(globals(), sys.argv[2:] or [
-        "move", "pair_as_hub", "pair_at_site", "shared_etcd", "unwritable", "idle", "silent_addresses", "old_release",
-        "old_member", "proxy", "tokens"], parallel=4))
+        "move", "pair_as_hub", "pair_at_site", "shared_etcd", "unwritable", "idle", "silent_addresses", "proxy",
+        "tokens"], parallel=4))

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # as_one.sh : two hubs on one etcd act as one. A pause or resume at either hub binds both, a query names the hub that
-# can answer it, and a partial answer says that it is partial. With OLD_KEDGE=PATH, a hub of release 0.3.0 joins at the
-# end. Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
+# can answer it, and a partial answer says that it is partial.
+# Ends with "N passed, N failed"; exit 77 = there is no etcd to ask.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=tests/lib/checks.sh
@@ -129,16 +129,6 @@ hub_start "${serving#hub}"
 check "pause files move into the etcd, unless superseded" soon is_stored '.paris > 0 and .berlin < 0 and .oslo > 0'
 check "different rule files are reported" soon answers $serving '."rules-differ"' status
 check "a partial list counts what is pending elsewhere" soon is_partial $serving '."other-hubs"[0].held == 1' pending list
-
-if [ -n "${OLD_KEDGE:-}" ]; then
-	end_process "$work/$serving.pid" TERM
-	kedge=$OLD_KEDGE hub_start "${serving#hub}"
-	check "an older hub reads the reports" soon row $serving berlin '.hub and .state == "linked"'
-	ask $serving status
-	name=$(jq -r .hub "$work/answer")
-	check "a pause that an older hub would ignore is refused" refuses $other 1 "$name" pause --site berlin
-	check "the refused pause is not stored" is_stored '.berlin < 0'
-fi
 
 for i in 0 1 2; do end_process "$work/m$i.pid" KILL; done
 check "without the etcd, status is not complete" soon answers $other '.complete == false' status

@@ -123,7 +123,6 @@ def lists(site):
         refuses(add(hub, text), words)
     refuses(add(hub, b"00:1a:2b:3c:4d", "--name-from", "mac"), "MAC address")
     refuses(add(hub, b"a", "berlin"), "not both", 2)
-    refuses(add(hub, b"a", "--profile", "shared"), "shared", 2)
     require("a refused list adds nothing", not named(hub, "invited"))
     for source, text, names in [
             ("hostname", b"\xef\xbb\xbfB.example.com\r\n\r\n# tills\r\n 007 # first\r\n1e3", ["007", "1e3", "b"]),
@@ -245,9 +244,6 @@ def previous_release(site):
     hub, till = start_hub(site), Member(site, "till")
     hub.program = KEDGE
     token = batch(hub, tills(2))["token"]
-    if "--name-from" not in till.command("join", "--help").stdout:
-        refuses(till.command("join", token), "version")
-        require("nothing was written", not till.files() and not named(hub, "joined"))
     till.program = KEDGE
     till.must("join", token, "--name", "till-01")
     require("the old hub admits a name of the batch", named(hub, "joined") == ["till-01"])

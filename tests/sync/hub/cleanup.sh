@@ -88,8 +88,6 @@ check "a site that was away catches up" has_keys bonn /registry/configmaps/ 2
 once "the hub's new file is no copy" fails grep -q "was copied" "$work/hub.log"
 once "after a restart nothing is left to purge" ask hub '.keys == 0 and .records == 0' site remove rome --purge
 once "an unknown site is an error" fails at hub site remove paris --purge
-enrol oslo --profile shared
-once "a shared site cannot be purged" fails at hub site remove oslo --purge
 enrol rome
 serve rome
 check "a purged site that joins again uploads its objects" has_keys $cloud $twin/configmaps/ 72

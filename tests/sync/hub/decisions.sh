@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # decisions.sh [SCENARIO...] : a hub shows what its site holds, and its operator decides. The scenarios are restart,
-# failover (a pair), takeover (hubs on etcd) and older (needs release 0.4.0 in OLD_KEDGE).
+# failover (a pair) and takeover (hubs on etcd).
 # Ends with "N passed, N failed"; exit 77 = etcd cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -114,29 +114,7 @@ takeover() {
 	crash two etcd $name
 }
 
-older() {
-	name=riga
-	hub_start mixed
-	kedge=$OLD_KEDGE site_start $name mixed
-	delete_namespace mixed bank
-	check "an older site reports a count" lists mixed '.count == 1 and .reason == "unknown"'
-	check "which is a problem" has_trouble mixed KedgeSiteHoldsChanges
-	crash $name
-	serve $name --sync-hub-decisions
-	check "the hub can decide after the upgrade" decide mixed approve namespaces/bank
-	check "and the site applies it" has_outcome mixed applied 1
-	crash mixed
-	kedge=$OLD_KEDGE hub_start mixed
-	delete_namespace mixed yard
-	check "an older hub gets the count" metric_is mixed 'kedge_site_held{site="riga"}' 1
-	check "and no message that it cannot read" omits malformed cat "$work/mixed.log"
-	crash $name
-	kedge=$OLD_KEDGE serve $name
-	check "the site can be downgraded" ask $name '.peers[0] | .state == "even" and .held == 1' status
-	crash mixed $name
-}
-
 servers_begin
-[ $# -gt 0 ] || set -- restart failover takeover ${OLD_KEDGE:+older}
+[ $# -gt 0 ] || set -- restart failover takeover
 for scenario; do "$scenario"; done
 finish

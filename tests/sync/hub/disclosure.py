@@ -1,9 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""disclosure.py KEDGE [SCENARIO...] : kedge reports what it drops, may have brought back, or cannot see.
-
-tests/upgrade/run.sh runs the scenarios that end with `:old`, with release 0.5.0 in OLD_KEDGE.
-"""
+"""disclosure.py KEDGE [SCENARIO...] : kedge reports what it drops, may have brought back, or cannot see."""
 import json
 import pathlib
 import signal
@@ -12,8 +9,8 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 from checks import eventually, require  # noqa: E402
-from machines import (KEDGE, PREFIX, TWIN, Etcd, Member, alerts, encode, metric, old_program, run_all,  # noqa: E402
-                      start_hub, status)
+from machines import (KEDGE, PREFIX, TWIN, Etcd, Member, alerts, encode, metric, run_all, start_hub,  # noqa: E402
+                      status)
 
 RULES = """
 rules:
@@ -40,9 +37,9 @@ def in_sync(shop):
     eventually("the site is in sync", lambda: [row["state"] for row in status(shop).get("peers", [])] == ["even"])
 
 
-def connect(site, hub, age="new", *flags):
+def connect(site, hub, *flags):
     shop = Member(site, "shop")
-    shop.program, shop.flags = KEDGE if age == "new" else old_program(), flags
+    shop.flags = flags
     hub.invite(shop)
     shop.start()
     shop.put(PREFIX + "first", config_map(""))
@@ -60,10 +57,10 @@ def resume(shop):
     in_sync(shop)
 
 
-def rollback(site, age):
-    """Release 0.5.0 has no proofs, so its old write returns. A new write looks the same to the hub."""
+def rollback(site):
+    """The hub can prove that it has seen the old write, but not whether it has seen the new one."""
     hub = start_hub(site)
-    shop = connect(site, hub, age)
+    shop = connect(site, hub)
     pause(shop)
     shop.put(PREFIX + "revoked", config_map(""))
     shop.kill()
@@ -80,10 +77,10 @@ def rollback(site, age):
     shop.put(PREFIX + "new", config_map(""))
     resume(shop)
     eventually("the new write arrives", lambda: TWIN + PREFIX + "new" in hub.keys())
-    require("only an unproven write returns", (TWIN + PREFIX + "revoked" in hub.keys()) == (age == "old"))
+    require("the deleted object does not return", TWIN + PREFIX + "revoked" not in hub.keys())
     rows = hub.ask("conflicts", "list")["conflicts"]
     listed = {row["key"].split("/")[-1] for row in rows if row["state"] == "resent"}
-    require(f"the hub lists the unproven writes: {listed}", listed == ({"new", "revoked"} if age == "old" else {"new"}))
+    require(f"the hub lists the unproven writes: {listed}", listed == {"new"})
     require("the hub explains one", "resent" in hub.ask("conflicts", "show", "configmaps/shop/new"))
     eventually("the metric counts them", lambda: metric(hub, "kedge_resent_reports_total") == len(listed))
     require("the status has a notice", "KedgeWritesResent" in {row["alert"] for row in status(hub)["problems"]})
@@ -129,9 +126,9 @@ def query(store, words):
                           capture_output=True, timeout=60)
 
 
-def local_rules(site, kind, age="new"):
+def local_rules(site, kind):
     hub_rules = site.directory / "hub.yaml"
-    hub_rules.write_text("namespaces: [{namespace: outbound, flow: down}]" if age == "new" else "profile: twin")
+    hub_rules.write_text("namespaces: [{namespace: outbound, flow: down}]")
     if kind == "etcd":
         store = Etcd(site, "etcd")
         store.start()
@@ -141,11 +138,8 @@ def local_rules(site, kind, age="new"):
         store = hub = start_hub(site, "--sync-rules", hub_rules)
     rules = site.directory / "rules.yaml"
     rules.write_text(RULES)
-    shop = connect(site, hub, age, "--sync-rules", rules)
+    shop = connect(site, hub, "--sync-rules", rules)
     eventually("the twin has data", lambda: query(store, "nodes").returncode == 0)
-    if age == "old":
-        eventually("the query warns of unknown rules", lambda: "rules" in query(store, "pods -A").stderr)
-        return
     shop.stop()
     hub.stop()
     hub.start()
@@ -179,6 +173,6 @@ def held_deletion(site):
     eventually("a replacement warns of the held deletion", warns)
 
 
-SCENARIOS = ["local_rules:etcd", "local_rules:sqlite", "full_journal", "full_journal_of_pair", "rollback:new",
+SCENARIOS = ["local_rules:etcd", "local_rules:sqlite", "full_journal", "full_journal_of_pair", "rollback",
              "held_deletion"]
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

@@ -19,7 +19,7 @@ import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 from checks import Skipped, eventually, require  # noqa: E402
-from machines import (KEDGE, Etcd, Hub, Member, encode, in_namespaces, old_program, run_all,  # noqa: E402
+from machines import (KEDGE, Etcd, Member, encode, in_namespaces, old_program, run_all,  # noqa: E402
                       start_hub, status, values)
 
 RECORDS = "/sites.hub/records/"
@@ -278,26 +278,6 @@ def etcd_outage(site):
     eventually("the report survives a restart", lambda: causes(hub) == {"first": ["down"]})
 
 
-def old_hub(site):
-    hub = Hub(site)
-    hub.program = old_program()
-    hub.start()
-    shop = joined(site, hub)
-    shop.expect("unsupported")
-    shop.expect("postponed", finding("down"))
-    hub.stop()
-    require("the audit trail has only the join", hub.log.read_text().count('"source":"127.') == 1)
-    hub.program = KEDGE
-    hub.start()
-    shop.insist(finding("down"))
-    hub.stop()
-    hub.program = old_program()
-    hub.start()
-    shop.member.start()
-    shop.member.put("/registry/configmaps/shop/key", "1")
-    eventually("the site syncs after a downgrade", lambda: values(hub, "/sites/shop/registry/configmaps/"))
-
-
 def mixed_hubs(site):
     program = old_program()
     etcd, new = hub_on_etcd(site)
@@ -365,5 +345,5 @@ def traffic(site):
 
 if __name__ == "__main__":
     sys.exit(run_all(globals(), sys.argv[2:] or [
-        "shared_etcd", "pair_as_hub", "pair_at_site", "etcd_outage", "mixed_hubs", "old_hub", "flood", "changes",
+        "shared_etcd", "pair_as_hub", "pair_at_site", "etcd_outage", "mixed_hubs", "flood", "changes",
         "dead_machine", "cause_first", "identities", "proxy", "unprivileged", "traffic"]))

@@ -11,7 +11,7 @@ import urllib.error
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
 from checks import PATIENCE_S, eventually, happens, require  # noqa: E402
-from machines import (HTTP, KEDGE, PREFIX, TWIN, Member, alerts, encode, old_program, run_all, single,  # noqa: E402
+from machines import (HTTP, KEDGE, PREFIX, TWIN, Member, alerts, encode, run_all, single,  # noqa: E402
                       start_hub, status, values)
 
 PAGE_BYTES = 2048
@@ -456,40 +456,6 @@ def fleet_hub(site):
     require("the hub leaves the decision to an operator", hub.process.wait(PATIENCE_S) == 4)
 
 
-def shared_hub(site):
-    """Only the site that connects last has the lost object."""
-    rules = site.directory / "rules.yaml"
-    rules.write_text("profile: shared\nrules:\n  - {key: configmaps/shop/*, flow: both}\n")
-    hub, early, late = start_hub(site, "--sync-rules", rules), Member(site, "early"), Member(site, "late")
-    early.flags = late.flags = ["--sync-rules", rules]
-    hub.prefix = early.prefix = late.prefix = PREFIX
-    for shop in early, late:
-        added = hub.must("site", "add", shop.directory.name, "--address", hub.sync_address, "--profile", "shared",
-                         "--output", "json")
-        shop.must("join", json.loads(added)["token"])
-        start(shop)
-        write(shop, shop.directory.name, "1")
-    expected = {"early": "1", "late": "1"}
-    serve(expected, hub, early, late)
-    early.stop()
-    end_page(hub)
-    write(late, "lost", "DOOMED")
-    expected["lost"] = "DOOMED"
-    serve(expected, hub)
-    end_page(hub)
-    late.stop()
-    hub.stop()
-    destroy(hub, "DOOMED")
-    done = subprocess.run([KEDGE, "repair", "--accept-loss", "--data-dir", hub.directory], capture_output=True)
-    require("the hub refuses the loss", done.returncode == 4 and b"move the files kedge.db*" in done.stderr)
-    for path in hub.directory.glob("kedge.db*"):
-        path.rename(site.directory / path.name)
-    start(hub, early)
-    serve({"early": "1", "late": "1"}, hub)
-    start(late)
-    serve(expected, hub, early, late)
-
-
 def controller_restart(site, what):
     """A controller manager exits after 12 s without its Lease."""
     hub, shop = connect(site)
@@ -512,36 +478,13 @@ def controller_restart(site, what):
             "restart kube-controller-manager" in (shop.directory / "kedge.loss").read_text())
 
 
-def downgrade(site):
-    old = old_program()
-    hub, shop = connect(site)
-    expected = diverge(shop, hub)
-    destroy(shop, "DOOMED")
-    shop.must("repair")
-    shop.program = old
-    shop.start()
-    require("the old release refuses a site that waits", shop.process.wait(PATIENCE_S))
-    shop.program = KEDGE
-    shop.must("repair", "--accept-loss")
-    start(shop)
-    eventually("the site has protected the dependents, and serves", lambda: objects(shop))
-    shop.stop()
-    shop.program = old
-    start(hub, shop)
-    eventually("the old release does not sync", lambda: "cannot decode the record of a peer" in shop.log.read_text())
-    shop.stop()
-    shop.program = KEDGE
-    start(shop)
-    converge(hub, shop, expected)
-
-
 QUICK = """lost_rows:site:DOOMED lost_rows:hub:DOOMED lost_rows:site:DOOMED:clock/:identity deletion_without_its_object
 accepted_loss no_loss lost_values:site unsent_values given_up lost_database:missing:hub lost_database:empty:restore
 lost_database:zeroed:accept-loss lost_holds lost_behind_hold:row lost_behind_hold:value passed_gate lost_users:record
 lost_users:copy lost_users:tail lost_users:database fleet_hub""".split()
-LONG = """both_lose_rows controller_restart:tail controller_restart:database downgrade lost_values:hub
+LONG = """both_lose_rows controller_restart:tail controller_restart:database lost_values:hub
 lost_rows:hub:clock/:identity lost_database:missing:hub:/k0s lost_file_after_crash:kedge.db
-lost_file_after_crash:kedge.db-wal lost_value_in_sync lost_value_and_later_rows shared_hub""".split()
+lost_file_after_crash:kedge.db-wal lost_value_in_sync lost_value_and_later_rows""".split()
 
 if __name__ == "__main__":
     sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or QUICK))

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # refusals.sh [OLD_KEDGE] : a site distinguishes permanent from temporary refusals, also if the site or its hub runs
-# an older release, by default the last. Release 0.4.0 sends no code and searches the text.
+# an older release, by default the last.
 # Exit status 77 means that a program cannot be built.
 set -u
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)

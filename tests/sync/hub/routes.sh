@@ -60,7 +60,7 @@ hub_sees() { # NAME IP
 }
 
 link=$(free_port) old_link=$(free_port) closed=$(free_port) proxy=$(free_port)
-by_name=$(free_port) by_old_name=$(free_port) version1=$(free_port) untrusted=$(free_port) to_old=$(free_port)
+by_name=$(free_port) by_fixed_name=$(free_port) version1=$(free_port) untrusted=$(free_port) to_old=$(free_port)
 password=correct-horse-battery
 printf 'shop:%s\n' "$password" >credentials
 
@@ -88,7 +88,7 @@ EOF
 	ingress "$by_name" localhost "$link" "source 127.0.0.2 send-proxy-v2 proxy-v2-options crc32c"
 	ingress "$version1" localhost "$link" "source 127.0.0.2 send-proxy"
 	ingress "$untrusted" localhost "$link" "source 127.0.0.4 send-proxy-v2"
-	ingress "$by_old_name" kedge-hub "$link" ""
+	ingress "$by_fixed_name" kedge-hub "$link" ""
 	ingress "$to_old" localhost "$old_link" ""
 } >haproxy.cfg
 serve hub --sync-listen "127.0.0.1:$link" --sync-proxy-protocol-from 192.0.2.0/24,127.0.0.2/31
@@ -107,8 +107,10 @@ ok "the hub takes the address from a PROXY header of version 2" hub_sees rome 19
 ok "kedge doctor accepts the route" doctor_finds ok rome
 end rome
 
-invite oslo "localhost:$by_old_name"
-ok "a site joins through an ingress that knows only the name kedge-hub" join oslo
+invite bari "localhost:$by_fixed_name"
+ok "a site sends only the host name, so an ingress for kedge-hub refuses it" not join bari
+invite oslo "127.0.0.1:$by_fixed_name"
+ok "a site sends the name kedge-hub for an IP address" join oslo
 serve oslo
 ok "the site syncs through that ingress" syncs oslo
 end oslo

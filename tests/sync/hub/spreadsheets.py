@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """spreadsheets.py KEDGE [SCENARIO...] : the files that `kedge site add --from` reads, and the labels that it sets.
 
-OLD_KEDGE names release 0.5.0. The directory exports has one table as LibreOffice Calc, sqlite3 and Miller wrote
+OLD_KEDGE is the last release. The directory exports has one table as LibreOffice Calc, sqlite3 and Miller wrote
 it. tests/fleet/delivery.sh selects a site by such labels.
 """
 import csv

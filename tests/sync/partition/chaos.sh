@@ -9,7 +9,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 # shellcheck source=tests/lib/lib.sh
 . "$root/tests/lib/lib.sh"
 
-scenarios=(cuts kills away restored rejoined snapshot clone clock twenty strangers shared parts boxes)
+scenarios=(cuts kills away restored rejoined snapshot clone clock twenty strangers parts boxes)
 
 usage() {
 	cat <<TEXT
@@ -174,9 +174,9 @@ has_text() { # PATTERN FILE...
 has_no_text() { # PATTERN FILE...
 	! grep -hE -- "$@"
 }
-one_site() { # NAME PROFILE
+one_site() { # NAME
 	hub_start
-	site_invite "$1" "${2:-twin}"
+	site_invite "$1"
 	site_start "$1"
 	within 60 is_even "$1"
 }
@@ -518,29 +518,7 @@ scenario_strangers() {
 	check "the hub still lives" status_of "$work/hub"
 }
 
-# --- 9: one space for all -----------------------------------------------------------------------
-
-at_shared_hub() {
-	printf 'hub=%s,,%s\n' "$(endpoint_of "$work/hub")" "$work/hub/data"
-}
-scenario_shared() {
-	local all
-	hub_start
-	site_invite a shared
-	site_invite b shared
-	site_start a
-	site_start b
-	all=("$(at a)" "$(at b)" "$(at_shared_hub)")
-	load w 3 "${all[@]}"
-	check "what each wrote is at all three" nothing_lost "${all[@]}"
-	wire a cut >/dev/null
-	load cut 3 "${all[@]}"
-	wire a up >/dev/null
-	load up 1 "${all[@]}"
-	check "after a cut all three decide alike and no acknowledged write is lost" nothing_lost "${all[@]}"
-}
-
-# --- 10: a hub that has a part, and another one soon --------------------------------------------
+# --- 9: a hub that has a part, and another one soon ---------------------------------------------
 
 hub_takes() { # NAMESPACES
 	"$kedge" site set a --namespaces "$1" --data-dir "$work/hub/data" >>"$work/parts.log"
@@ -580,7 +558,7 @@ scenario_parts() {
 	end_even a
 }
 
-# --- 11: a site that is two boxes ---------------------------------------------------------------
+# --- 10: a site that is two boxes ---------------------------------------------------------------
 
 role_is() { # BOX ROLE
 	"$kedge" pair status --data-dir "$work/$1/data" --output json 2>>"$work/pair.log" | jq -en --arg role "$2" 'input | .role == $role' >/dev/null

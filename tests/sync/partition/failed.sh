@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# A hub with sites of both profiles; sync with one of them fails, as its file cannot be read. The others, the hub's clients and
+# A hub with two sites; sync with one of them fails, as its file cannot be read. The other, the hub's clients and
 # its next start go on as if nothing were; the site is named with its cause, and comes back when that is mended.
 # Ends with "N passed, N failed".
 set -uo pipefail
@@ -9,18 +9,9 @@ set -uo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/checks.sh" failed
 needs_own_database "what cannot be read here is in the etcd there"
 key=/registry/configmaps/default
-site_add() { # NAME [PROFILE]
-	site_invite "$@"
+site_add() { # NAME
+	site_invite "$1"
 	site_start "$1"
-}
-place() { # SITE: where what it writes is told to others; a part of one cluster writes no ConfigMaps
-	case $1 in
-	paris) echo /registry/pods/default/"$1" ;;
-	*) echo $key/"$1" ;;
-	esac
-}
-knows_all() { # SITE: by its own word; the hub has one line for all shared ones
-	status_of "$work/$1" | jq -en 'input | all(.peers[]; .state == "even")' >/dev/null
 }
 failures() { # of the log
 	cat "$work"/hub/kedge.*.log | grep -c '"site":"berlin","error":".*witness'
@@ -36,16 +27,11 @@ is_failed() { # SITE
 hub_start
 site_add berlin
 site_add oslo
-site_add paris shared
-for site in berlin oslo paris; do
-	check "$site is even" soon knows_all $site
-	put "$work/$site" "$(place $site)" "of $site"
+for site in berlin oslo; do
+	check "$site is even" soon is_even $site
+	put "$work/$site" $key/$site "of $site"
 done
 check "what a twin wrote is below its name" soon is_value "$work/hub" /sites/berlin$key/berlin "of berlin"
-check "what a shared site wrote is the hub's own" soon is_value "$work/hub" /registry/pods/default/paris "of paris"
-put "$work/hub" $key/hub "of the hub"
-check "the shared site has what the hub has" soon is_value "$work/paris" $key/hub "of the hub"
-check "... and nothing of the twins" is_value "$work/paris" /sites/berlin$key/berlin ""
 
 kedge_stop "$work/hub"
 watermark=$work/hub/data/sync/witness.berlin
@@ -61,10 +47,8 @@ check "a metric says that it has no engine" soon is_counted
 again=$(($(failures) + 1))
 "$kedge" resume --site berlin --data-dir "$work/hub/data" >/dev/null
 check "kedge resume tries it again" soon has_failed $again
-put "$work/oslo" "$(place oslo)" "again of oslo"
-put "$work/paris" "$(place paris)" "again of paris"
-check "another twin goes on" soon is_value "$work/hub" "/sites/oslo$(place oslo)" "again of oslo"
-check "a shared site goes on" soon is_value "$work/hub" "$(place paris)" "again of paris"
+put "$work/oslo" $key/oslo "again of oslo"
+check "another twin goes on" soon is_value "$work/hub" /sites/oslo$key/oslo "again of oslo"
 put "$work/hub" /sites/berlin$key/late "of the hub"
 rmdir "$watermark"
 mv "$work/watermark" "$watermark"
@@ -120,13 +104,13 @@ put "$work/hub" $busy "of now"
 check "... and what is written goes on being stamped" [ "$(written 'AND meta IS NULL')" = 0 ]
 check "... and reaches it" soon is_value "$work/berlin" $key/busy "of now"
 
-# The engine that shared sites have in common dies of a record, and is made once more as what it was.
-shared_has_died_twice() {
-	[ "$(cat "$work"/hub/kedge.*.log | grep -c '"site":"","error":".*the record of a peer')" -ge 2 ]
+# An engine that fails on a damaged record is started again.
+has_died_twice() {
+	[ "$(cat "$work"/hub/kedge.*.log | grep -c '"site":"oslo","error":".*the record of a peer')" -ge 2 ]
 }
 kedge_stop "$work/hub"
 sqlite3 "$work/hub/data/kedge.db" \
-	"UPDATE state SET value = x'00', crc = NULL WHERE CAST(name AS TEXT) GLOB '/peer/*'"
+	"UPDATE state SET value = x'00', crc = NULL WHERE CAST(name AS TEXT) GLOB '*oslo*/peer/*'"
 hub_start
-check "the engine of shared sites is tried again as what it was" soon shared_has_died_twice
+check "an engine that has failed on a record is tried again" soon has_died_twice
 checks_end

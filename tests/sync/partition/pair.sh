@@ -40,7 +40,7 @@ check "a verb without a server says so, and what to do" says '`kedge serve` is r
 hub_start --sync-events
 check "a lone hub tells its role" says 'role:' "$kedge" status --data-dir "$work/hub/data"
 # The first address of the hub leads nowhere: the second serves.
-site_invite berlin twin "127.0.0.1:$(free_port)"
+site_invite berlin "127.0.0.1:$(free_port)"
 check "a torn token is told from a wrong one" says 'incomplete' "$kedge" join "$(cut -c1-80 <"$work/berlin.token")" --data-dir "$work/x"
 site_start berlin --sync-events
 check "the site links and both are even" soon is_even berlin
@@ -162,7 +162,7 @@ for side in "${sides[@]}"; do
 done
 
 # An apiserver with --etcd-prefix k0s begins while the site is linked, and has what the cloud wrote before.
-site_invite oslo twin
+site_invite oslo
 mkdir -p "$work/oslo"
 kedge_start "$work/oslo"
 check "a folder joins while its server runs" "$kedge" join "$(cat "$work/oslo.token")" --data-dir "$work/oslo/data"

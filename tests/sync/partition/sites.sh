@@ -112,17 +112,17 @@ hub_lose() {
 
 # --- sites and their wires ----------------------------------------------------------------------
 
-# site_invite NAME [PROFILE [ADDRESS]]: the wire, and a token for who comes over it, in $work/NAME.token; who has
+# site_invite NAME [ADDRESS]: the wire, and a token for who comes over it, in $work/NAME.token; who has
 # it tries ADDRESS first.
 site_invite() {
-	local name=$1 wire first=(${3:+--address "$3"})
+	local name=$1 wire first=(${2:+--address "$2"})
 	wire=$(free_port)
 	python3 "$root/tests/sync/partition/proxy.py" "$wire" "$(cat "$work/hub/sync.port")" \
 		"$work/$name.wire" </dev/null >"$work/$name.wire.log" 2>&1 &
 	echo $! >"$work/$name.wire.pid"
 	until_true 60 test -S "$work/$name.wire" || die "the wire of $name does not come up"
 	"$kedge" site add "$name" --data-dir "$work/hub/data" "${first[@]}" --address "127.0.0.1:$wire" \
-		--profile "${2:-twin}" --output json >"$work/$name.invitation" ||
+		--output json >"$work/$name.invitation" ||
 		die "the hub does not invite $name"
 	jq -r .token <"$work/$name.invitation" >"$work/$name.token"
 }
