@@ -71,6 +71,12 @@ static void note_release(int placement, const struct rollout *rollout)
 	world.model.approved_removals[placement][0] = 0;
 	world.model.is_stage_approved[placement] = false;
 	world.model.released_ms[placement] = world.now_ms;
+	EACH_SITE (site) {
+		struct receipt receipt = end_receipt(&site->twin, placement);
+
+		world.model.answered_at_release[site->index][placement] =
+			receipt.observed >= receipt.generation ? receipt : (struct receipt){0};
+	}
 }
 
 static void check_soak(const struct sim_controller *controller, int placement, const char *revision)
@@ -266,19 +272,6 @@ static bool must_be_pruned(const struct site_history *history, int placement, in
 	       !entry->is_movable && !history->has_lost_receipt;
 }
 
-/* If the release of a rebase drops an object, the base keeps it, so that the next delivery deletes
- * it.  The hub has lost the revision with the site's values, so the base has older ones. */
-static bool awaits_deletion(const struct receipt *receipt, int placement, int index)
-{
-	for (int i = 1; receipt->recovering && i <= world.model.release[placement]; i++) {
-		const struct release *release = &world.model.releases[placement][i];
-
-		if (release->sequence == receipt->recovering)
-			return !revision_named(release->name)->objects[index].exists;
-	}
-	return false;
-}
-
 static void check_receipt(const struct link_end *end, int placement)
 {
 	const struct site_history *history = &histories[end->site->index];
@@ -348,8 +341,7 @@ void invariants_note_answer(const struct sim_site *site, int placement)
 	if (history->confirmed[placement] == delivered)
 		return;
 	history->confirmed[placement] = delivered;
-	history->holds[placement] = site->is_old_release ? site_held_changes(site) > 0
-							 : site_holds_for(site, placement);
+	history->holds[placement] = site_holds_for(site, placement);
 	world.result->paths[PATH_HELD_DELIVERY] += history->holds[placement];
 }
 
