@@ -18,7 +18,7 @@ VALUES = {"--site": "shop", "--peer": "shop", "--kind": "configmaps", "--limit":
           "--valid": "1m", "--peer-address": "127.0.0.1:2", "--policy": "safe"}
 LOCATION_FLAGS = {"--data-dir", "--config-file", "--control-socket"}
 OFFLINE_FLAGS = {"--unused"}  # With these, the command only works on files.
-UNLISTED_FLAGS = {"pending list": "--all"}
+UNLISTED_FLAGS = {"status": "--site", "pending list": "--all"}  # accepted, but not in the help of every release
 # The words without which a command does not reach the server.
 NEEDS = {"conflicts resolve": [KEY, "--take", "shop"], "pair set": ["--witness", "127.0.0.1:1"],
          "site remove": ["shop", "--purge", "--dry-run"], "site set": ["shop", "--namespaces", "x", "--dry-run"]}

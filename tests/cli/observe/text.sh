@@ -91,7 +91,7 @@ see_both "site list" hub site list
 see_both "diff --peer" site diff --peer
 see_both "wait" site wait "$key" --timeout 1s
 see_both "wait for what is held" hub wait "$held" --for visible --timeout 1s --site berlin
-see_both "a site that is not there" hub pending list --site "$nasty"
+see_both "a site that is not there" hub status --site "$nasty"
 for verb in status serve "site add" "site remove" "site set" join "conflicts restore" "conflicts resolve" "snapshot status" \
 	"snapshot restore" "snapshot save" "rules check" "config check" "config show" doctor check repair import export version "$nasty"; do
 	# shellcheck disable=SC2086
