@@ -1,8 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # sim.sh [RUNS] [FIRST_SEED] : the simulator (docs/internals/simulator.md). It runs RUNS seeds of twins in two processes,
-# a quarter as many of two boxes, an eighth of the topologies without twins, and a twentieth (of more than 2000, half)
-# of hubs on etcd. A twentieth each of twins, etcd and the other topologies also run with slow links.
+# a quarter as many each of machines that take turns and of HA pairs, and a twentieth (of more than 2000, half) of each
+# topology on etcd. A twentieth each of twins, machines and etcd also run with slow links.
 # Each seed that fails prints a short trace and how to replay it.
 #
 # tests/sim/open-seeds lists seeds whose cause is not mended yet: they run, are counted apart while they
@@ -18,13 +18,12 @@ passed=0 failed=0
 "$program" --seed "$first" --runs $half >"$logs/1" 2>&1 &
 "$program" --seed $((first + half)) --runs $((runs - half)) >"$logs/2" 2>&1 &
 wait
-for topology in any etcd boxes; do
+for topology in machines etcd etcd-machines boxes; do
 	share=4
-	[ $topology = any ] && share=8
-	[ $topology = etcd ] && share=$((runs > 2000 ? 2 : 20))
+	[[ $topology = etcd* ]] && share=$((runs > 2000 ? 2 : 20))
 	"$program" --topology $topology --seed "$first" --runs $(((runs + share - 1) / share)) >"$logs/$topology" 2>&1
 done
-for topology in any twin etcd; do
+for topology in machines twin etcd; do
 	"$program" --slow-links --topology $topology --seed "$first" --runs $(((runs + 19) / 20)) \
 		>"$logs/slow-$topology" 2>&1
 done

@@ -433,8 +433,7 @@ static bool is_held_elsewhere(const struct world *world, const struct sim_site *
 			      unsigned number)
 {
 	for (unsigned i = 0; i < world->site_count; i++)
-		if (world->sites[i] != site && !world->sites[i]->gone &&
-		    known_has(&world->sites[i]->now.known, number))
+		if (world->sites[i] != site && known_has(&world->sites[i]->now.known, number))
 			return true;
 	return false;
 }
@@ -820,12 +819,11 @@ void site_check_sent(struct sim_site *site, struct bytes bytes)
 		if (message.as.segment.reused.size)
 			world_count(site->world, SEEN_RESUMED);
 	}
-	if (message.kind == MESSAGE_SESSION_PAGE) {
+	if (message.kind == MESSAGE_SESSION_PAGE)
 		check_entries(site, message.as.session_page.entries,
 			      message.as.session_page.entry_count);
-		if (message.as.session_page.whole_bytes)
-			world_count(site->world, SEEN_PIECES);
-	}
+	if (message.kind == MESSAGE_SESSION_PAGE && message.as.session_page.whole_bytes)
+		world_count(site->world, SEEN_PIECES);
 	message_fini(&message);
 	arena_fini(&arena);
 }

@@ -4,7 +4,6 @@
 #include "shim/store/client_wait.h"
 #include "tests/sim/etcd.h"
 #include "tests/sim/losses.h"
-#include "tests/sim/topology.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -237,16 +236,12 @@ static void put_value(struct client_op *client, unsigned at, const struct thing 
 	buffer_fini(&buffer);
 }
 
-/* An event has one writer. */
+/* Only a site writes Events. */
 bool client_may_write(const struct sim_site *site, unsigned key)
 {
 	const struct sim_key *described = &site->world->keys[key];
 
-	if (described->circle != site->circle)
-		return false;
-	if (described->is_event && topology_has_twins(site->world->plan->topology))
-		return !site->is_hub;
-	return !described->is_event || key % site->world->plan->sites == site->number;
+	return described->circle == site->circle && !(described->is_event && site->is_hub);
 }
 
 /* What an apiserver does to a key that holds `seen` (NULL: nothing); true: it deletes it. */
@@ -374,11 +369,10 @@ static void write_keys(struct sim_site *site, uint64_t seed, unsigned first, uns
 	site_submit(site, &client->op, client);
 }
 
-/* A copy of another site must not write before it is told from it.  During a recovery, the clients
- * of a site wait, and those of a hub do not. */
+/* During a recovery, the clients of a site wait, and those of a hub do not. */
 static bool may_write(const struct sim_site *site)
 {
-	return site_is_ready(site) && !site->twin && (site->is_hub || !losses_is_recovering(site));
+	return site_is_ready(site) && (site->is_hub || !losses_is_recovering(site));
 }
 
 void client_write(struct sim_site *site, uint64_t seed)

@@ -19,13 +19,13 @@ static void save(struct sim_site *site)
 }
 
 /* Its hub goes on until it notices.  Nobody but the site itself can tell the next one which dots
- * were given out, so it must know them. */
+ * were given out, so it must know them, and must be the twin's only peer. */
 static void restore(const struct sim_site *site)
 {
-	const struct sim_site *peer =
-		site->world->sites[topology_only_peer(site->world, site->number)];
+	unsigned number = topology_only_peer(site->world, site->number);
+	const struct sim_site *peer = number == SITES_MAX ? NULL : site->world->sites[number];
 
-	if (site->etcd->snapshot && !site->etcd->is_set_back && !site->may_reuse &&
+	if (peer && site->etcd->snapshot && !site->etcd->is_set_back && !site->may_reuse &&
 	    !peer->may_reuse && !peer->waiting_count)
 		etcd_set_back(site->etcd);
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/faults.h"
 
-#include "sync/core/engine/internal.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/kept.h"
 #include "tests/sim/tokens.h"
@@ -27,7 +26,8 @@ static const char *const names[STEP_KINDS] = {
 	[STEP_CLONE] = "clone",	    [STEP_PRUNE] = "prune",	 [STEP_RULES] = "rules",
 	[STEP_CLOCK] = "clock",	    [STEP_LEAP] = "months pass", [STEP_COMPARE] = "compare",
 	[STEP_RESTART] = "restart", [STEP_REMOVE] = "remove", [STEP_LOSE] = "lose",
-	[STEP_REPLACE] = "replace", [STEP_RETURN] = "return",
+	[STEP_REPLACE] = "replace", [STEP_RETURN] = "return", [STEP_ADD] = "add",
+	[STEP_SWITCH] = "switch",
 };
 
 const char *step_name(enum step_kind kind)
@@ -257,7 +257,7 @@ void find_lost(struct world *world)
 		bool held = !write->lost && is_unsaid(world, i);
 
 		for (unsigned s = 0; s < world->site_count && !held; s++)
-			held = !world->sites[s]->gone && known_has(&world->sites[s]->now.known, i);
+			held = known_has(&world->sites[s]->now.known, i);
 		if (!held && !write->lost)
 			world_count(world, SEEN_LOST_WRITES);
 		write->lost = !held;
@@ -347,10 +347,9 @@ static bool may_roll_back(const struct sim_site *site)
 	const struct world *world = site->world;
 	unsigned peer = topology_only_peer(world, site->number);
 
-	if (peer == SITES_MAX || world->sites[peer]->gone || world->sites[peer]->may_reuse ||
+	if (peer == SITES_MAX || world->sites[peer]->may_reuse ||
 	    site->may_reuse || world->sites[peer]->waiting_count ||
-	    (world->plan->topology != TOPOLOGY_STAR &&
-	     (world->plan->topology != TOPOLOGY_TWIN || site->is_hub)))
+	    topology_has_etcd(world->plan->topology) || site->is_hub)
 		return false;
 	for (unsigned i = 0; i < world->oracle.count; i++) {
 		const struct sim_write *write = &world->oracle.writes[i];
@@ -397,60 +396,6 @@ static void do_restore(struct doing *doing)
 		site_start(site);
 }
 
-/* A copy that became a site of its own needs a peer that is not its original.  A hub that writes
- * windows in parts would pass single parts on, and one that has lost data recovers from only
- * one site.  No real twin has two sites at once. */
-static bool may_clone(const struct sim_site *site)
-{
-	const struct world *world = site->world;
-	const struct plan *plan = world->plan;
-
-	if (plan->topology == TOPOLOGY_TWIN) {
-		const struct sim_site *twin = world->sites[world->circles + site->circle];
-
-		return !site->is_hub && !twin->is_readmitting && !site_changes_alone(twin) &&
-		       !twin->host->images[IMAGE_KEPT].disk;
-	}
-	if (plan->topology == TOPOLOGY_STAR)
-		return plan->sites >= 3 && site->number;
-	return plan->sites >= 3 && plan->topology == TOPOLOGY_MESH;
-}
-
-/* A copy of the disk becomes a site. */
-static void do_clone(struct doing *doing)
-{
-	struct world *world = doing->world;
-	struct sim_site *site = doing->site, *clone;
-
-	if (world->site_count == SITES_MAX || site->may_reuse || !site->was_ready ||
-	    site->host->under_way || !may_clone(site))
-		return;
-	/* What clients wrote last may be on the disk; it is seen at a start, by one of the two. */
-	if (site->crashed)
-		site_start(site);
-	if (site->crashed && !site->running)
-		return;
-	/* Both would give the same writes new dots, and the oracle has one alias for each write. */
-	if (site->running && site->engine->heal.common < site->engine->heal.end)
-		return;
-	clone = site_new(world, world->site_count);
-	clone->disk = sim_disk_copy(site->disk, doing->seed);
-	clone->disk_id = sim_disk_identity(clone->disk);
-	clone->self = site->self;
-	clone->crashed = site_may_hold_more(site);
-	clone->rule_set = site->rule_set;
-	if (site->waits)
-		waits_begin(clone);
-	history_copy(&site->now, &clone->now);
-	clone->seen_events = clone->now.event_count;
-	clone->clone = true;
-	world->sites[world->site_count++] = clone;
-	topology_add_like(world, clone->number, site->number);
-	world_count(world, SEEN_CLONE);
-	world_tell(world, "    %s is a copy of %s", site_name(clone), site_name(site));
-	site_start(clone);
-}
-
 /* --- all of them
  * ------------------------------------------------------------------------------
  */
@@ -465,7 +410,7 @@ void step_do(struct world *world, const struct step *step)
 		[STEP_STOP] = do_stop,	     [STEP_START] = do_start,
 		[STEP_CRASH] = do_crash,     [STEP_SLOW] = do_slow,
 		[STEP_FULL] = do_full,	     [STEP_BACKUP] = do_backup,
-		[STEP_RESTORE] = do_restore, [STEP_CLONE] = do_clone,
+		[STEP_RESTORE] = do_restore, 
 		[STEP_PRUNE] = do_prune,     [STEP_RULES] = do_rules,
 		[STEP_CLOCK] = do_clock,     [STEP_LEAP] = do_leap,
 		[STEP_COMPARE] = do_compare, [STEP_RESTART] = do_restart,

@@ -2,6 +2,7 @@
 #include "tests/sim/kept.h"
 
 #include "sync/core/ledger/journal.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/reading.h"
 #include "tests/sim/topology.h"
 
@@ -31,8 +32,7 @@ void kept_note_write(const struct sim_site *site, unsigned key, const struct log
 
 void kept_note_merge(const struct sim_site *site, unsigned key, const struct fact_set *merged)
 {
-	if (site->is_hub || !topology_has_twins(site->world->plan->topology) ||
-	    topology_has_clone(site->world, site->circle))
+	if (site->is_hub || topology_has_third(site->world, site->circle))
 		return;
 	for (size_t i = 0; i < merged->count; i++)
 		if (!has_value(&site->world->keys[key].delivered, &merged->list[i]))
@@ -45,15 +45,14 @@ void kept_note_set_back(const struct sim_site *site)
 
 	for (unsigned key = 0; key < world->key_count; key++)
 		if (world->keys[key].circle == site->circle &&
-		    (!site->is_hub || topology_has_clone(world, site->circle))) {
+		    (!site->is_hub || topology_has_third(world, site->circle))) {
 			facts_fini(&world->keys[key].delivered);
 			world->keys[key].delivered = (struct fact_set){0};
 		}
 	for (unsigned i = 0; i < world->oracle.count; i++)
 		if (world->oracle.writes[i].site == site->number ||
-		    !topology_has_twins(world->plan->topology) ||
 		    (world->keys[world->oracle.writes[i].key].circle == site->circle &&
-		     topology_has_clone(world, site->circle)))
+		     topology_has_third(world, site->circle)))
 			known_add(&world->set_back, i);
 }
 
@@ -93,6 +92,17 @@ void kept_check_return(const struct sim_site *site, unsigned key, const struct f
 	}
 }
 
+/* A machine that is away may still have a value that the others have lost. */
+static const struct fact_set *final_facts(const struct world *world, unsigned key)
+{
+	unsigned i = 0;
+
+	while (world->sites[i]->circle != world->keys[key].circle ||
+	       machines_is_away(world->sites[i]))
+		i++;
+	return &world->sites[i]->now.held[key].facts;
+}
+
 static void check_write_is_kept(struct world *world, const struct sim_write *write,
 				bool is_set_back, const struct fact_set *journals)
 {
@@ -104,7 +114,7 @@ static void check_write_is_kept(struct world *world, const struct sim_write *wri
 
 		if (is_set_back && !(site->is_hub && has_value(&key->delivered, fact)))
 			continue;
-		if (has_value(&site->now.held[write->key].facts, fact) ||
+		if (has_value(final_facts(world, write->key), fact) ||
 		    has_value(&key->overwritten, fact) || is_void_type(fact))
 			continue;
 		if (!has_value(journals, fact))

@@ -105,7 +105,8 @@ static void repair(struct sim_site *host, int64_t old_head)
 
 /* --- the steps -------------------------------------------------------------------------------- */
 
-/* Only a peer can tell a machine that was rolled back which dots it has used. */
+/* Only a peer can tell a machine that was rolled back which dots it has used, and a server recovers
+ * from only one peer. */
 static bool may_lose(const struct sim_site *host)
 {
 	const struct world *world = host->world;
@@ -116,8 +117,7 @@ static bool may_lose(const struct sim_site *host)
 			return false;
 	for_each_guest (site, host)
 		if (world->sites[world->circles + site->circle]->is_readmitting ||
-		    !site->self.incarnation ||
-		    (site->is_hub && topology_has_clone(world, site->circle)))
+		    !site->self.incarnation || topology_only_peer(world, site->number) == SITES_MAX)
 			return false;
 	return !host->etcd && faults_may_copy(host);
 }

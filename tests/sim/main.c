@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* main.c - the simulator as a program: docs/internals/simulator.md.
  *
- * sim [--seed N] [--runs N] [--topology twin|etcd|boxes|star|pair|tree|mesh|random|any]
+ * sim [--seed N] [--runs N] [--topology twin|etcd|machines|etcd-machines|boxes]
  *     [--slow-links] [--mistake WORD] [--first] [--no-shrink] [--keep LIST] [--trace] [--all-paths]
  * --keep replays one seed with the listed steps alone, as a failure prints
  * them; --first stops at the first failure; --all-paths fails when a path that
@@ -213,7 +213,7 @@ static void take_mistake(void)
 
 static void take_topology(const char *word)
 {
-	for (unsigned i = 0; i <= TOPOLOGIES; i++)
+	for (unsigned i = 0; i < TOPOLOGIES; i++)
 		if (!strcmp(word, topology_name((enum topology)i))) {
 			options.running.topology = (enum topology)i;
 			options.topology = word;

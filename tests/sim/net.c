@@ -16,7 +16,7 @@ static struct sim_site *end_site(const struct world *world, const struct link *l
 
 static bool is_open(const struct world *world, const struct link *link)
 {
-	return !link->cut && !link->blocked[0] && !link->blocked[1] &&
+	return !link->is_barred && !link->cut && !link->blocked[0] && !link->blocked[1] &&
 	       site_is_ready(end_site(world, link, 0)) && site_is_ready(end_site(world, link, 1));
 }
 

@@ -29,6 +29,7 @@ struct parcel {
 
 struct link {
 	unsigned ends[2]; /* sites */
+	bool is_barred;	  /* Another link has the turn (machines.h). */
 	bool cut;
 	bool blocked[2]; /* what this end sends */
 	bool wild;

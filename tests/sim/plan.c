@@ -11,10 +11,10 @@
 
 const char *topology_name(enum topology topology)
 {
-	static const char *const names[TOPOLOGIES] = {"star",	"pair", "tree", "mesh",
-						      "random", "twin", "etcd", "boxes"};
+	static const char *const names[TOPOLOGIES] = {"twin", "etcd", "machines", "etcd-machines",
+						      "boxes"};
 
-	return topology < TOPOLOGIES ? names[topology] : "any";
+	return names[topology];
 }
 
 /* How often each step comes, by the mood of the run. */
@@ -63,28 +63,16 @@ static int64_t pause_ms(struct chance *chance)
 	}
 }
 
+/* Each site has a twin.  Further machines need room, and more steps for each circle. */
 static unsigned sites_of(struct chance *chance, enum topology topology)
 {
-	switch (topology) {
-	case TOPOLOGY_TREE:
-		return 5 + chance_below(chance, 3);
-	case TOPOLOGY_PAIR:
-		return 3 + chance_below(chance, 3);
-	case TOPOLOGY_TWIN: /* and as many at the hub */
-	case TOPOLOGY_ETCD:
-		return 2 * (1 + chance_below(chance, 3));
-	case TOPOLOGY_STAR:
-	case TOPOLOGY_MESH:
-	case TOPOLOGY_RANDOM:
-	case TOPOLOGY_BOXES:
-	case TOPOLOGIES:
-		break;
-	}
-	return 2 + chance_below(chance, 4);
+	if (topology_has_machines(topology))
+		return chance_one_in(chance, 4) ? 4 : 2;
+	return 2 * (1 + chance_below(chance, 3));
 }
 
-/* With twins, a site is removed instead of being cloned.  In half of the runs, some other steps
- * become clones and losses of a database. */
+/* The weight of STEP_CLONE goes to removals.  In half of the runs, some other steps become clones
+ * and losses of a database. */
 static void add_twin_steps(struct plan *plan)
 {
 	static const enum step_kind kinds[] = {STEP_LOSE,   STEP_LOSE,	  STEP_RETURN, STEP_RETURN,
@@ -101,21 +89,35 @@ static void add_twin_steps(struct plan *plan)
 	}
 }
 
+/* The second machine matters only while the first one is away, and a barrier only after a full
+ * resync, which a pruned log causes. */
+static void add_machine_steps(struct plan *plan)
+{
+	static const enum step_kind kinds[] = {STEP_CLONE,  STEP_CLONE,	 STEP_ADD,    STEP_SWITCH,
+					       STEP_SWITCH, STEP_SWITCH, STEP_SWITCH, STEP_PRUNE};
+	struct chance chance = chance_of(plan->seed, 12);
+	unsigned first = chance_below(&chance, plan->count / 3);
+
+	for (unsigned i = first; i < plan->count; i++)
+		if (chance_one_in(&chance, 6))
+			plan->steps[i].kind =
+				kinds[chance_below(&chance, sizeof(kinds) / sizeof(*kinds))];
+}
+
 void plan_make(struct plan *plan, uint64_t seed, enum topology topology)
 {
-	struct chance chance = chance_of(seed, 0);
-	enum topology own = (enum topology)chance_below(&chance, TOPOLOGY_TWIN);
-	enum mood mood = (enum mood)chance_below(&chance, MOODS);
-
-	struct chance habits = chance_of(seed, 6);
+	struct chance chance = chance_of(seed, 0), habits = chance_of(seed, 6);
+	enum mood mood;
 
 	if (topology == TOPOLOGY_BOXES) {
 		boxes_plan(plan, seed);
 		return;
 	}
+	chance_next(&chance); /* The plans of the stored seeds begin with the second number. */
+	mood = (enum mood)chance_below(&chance, MOODS);
 	plan->seed = seed;
 	plan->deletes = chance_one_in(&habits, 4);
-	plan->topology = topology == TOPOLOGIES ? own : topology;
+	plan->topology = topology;
 	plan->sites = sites_of(&chance, plan->topology);
 	assert(plan->sites < SITES_MAX);
 	plan->keys = 3 + chance_below(&chance, 3) * chance_below(&chance, 9);
@@ -127,6 +129,7 @@ void plan_make(struct plan *plan, uint64_t seed, enum topology topology)
 		plan->steps[i].chance = chance_next(&chance);
 		plan->steps[i].pause_ms = pause_ms(&chance);
 	}
-	if (topology_has_twins(plan->topology))
-		add_twin_steps(plan);
+	add_twin_steps(plan);
+	if (topology_has_machines(topology))
+		add_machine_steps(plan);
 }

@@ -290,10 +290,8 @@ bool removal_step(struct world *world, const struct step *step)
 {
 	const struct sim_site *target = world->sites[step->target % world->site_count];
 
-	if (!topology_has_twins(world->plan->topology))
-		return false;
 	if (step->kind == STEP_REMOVE) {
-		if (!topology_has_clone(world, target->circle))
+		if (!topology_has_third(world, target->circle))
 			remove_site(world, target->circle, chance_of(step->chance, 0));
 		return true;
 	}

@@ -17,7 +17,7 @@ struct outcome {
 struct running {
 	uint64_t first; /* seed */
 	uint64_t runs;
-	enum topology topology; /* TOPOLOGIES: any */
+	enum topology topology;
 	unsigned mistakes;
 	bool slow_links;
 	bool stop_at_first;

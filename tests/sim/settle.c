@@ -6,6 +6,7 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/kept.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/slow_links.h"
 #include "tests/sim/tokens.h"
 
@@ -19,16 +20,19 @@
 #define META_BYTES_BASE 80 /* of a key without siblings */
 #define META_BYTES_FACT 40 /* ... and for each column, if a site of its own wrote it */
 
+static bool is_link_silent(const struct link *link)
+{
+	return link->is_barred || (link->up && !link->under_way);
+}
+
 static bool is_silent(const struct world *world)
 {
 	for (unsigned i = 0; i < world->link_count; i++)
-		if (!world->links[i].up || world->links[i].under_way)
+		if (!is_link_silent(&world->links[i]))
 			return false;
 	for (unsigned i = 0; i < world->site_count; i++) {
 		const struct sim_site *site = world->sites[i];
 
-		if (site->gone)
-			continue;
 		if (!site_is_ready(site) || site->waiting_count || !engine_is_silent(site->engine))
 			return false;
 	}
@@ -64,7 +68,7 @@ static void stop_faults(struct world *world)
 	}
 }
 
-/* A page in pieces is one, and so is what asks for it: some runs have pieces of 30 bytes. */
+/* Segments and their acknowledgments do not count: some runs have very small ones. */
 static uint64_t messages(const struct world *world)
 {
 	return world->result->seen[SEEN_MESSAGES] -
@@ -74,7 +78,7 @@ static uint64_t messages(const struct world *world)
 static void fail_loud(struct world *world, const char *what)
 {
 	for (unsigned i = 0; i < world->link_count; i++)
-		if (!world->links[i].up || world->links[i].under_way)
+		if (!is_link_silent(&world->links[i]))
 			world_fail(world, "I13", "%s: the link %s-%s is %s", what,
 				   site_name(world->sites[world->links[i].ends[0]]),
 				   site_name(world->sites[world->links[i].ends[1]]),
@@ -195,13 +199,16 @@ static void check_sizes(struct world *world, const struct sim_site *site)
 static void check_equal(struct world *world)
 {
 	for (unsigned i = 0; i < world->site_count; i++) {
+		if (machines_is_away(world->sites[i]))
+			continue;
 		check_complete(world, world->sites[i]);
 		check_sizes(world, world->sites[i]);
 		for (unsigned key = 0; key < world->key_count; key++)
 			world->sites[i]->now.held[key].due = true;
 		site_check(world->sites[i]);
 		for (unsigned j = 0; j < i; j++)
-			if (world->sites[j]->circle == world->sites[i]->circle) {
+			if (world->sites[j]->circle == world->sites[i]->circle &&
+			    !machines_is_away(world->sites[j])) {
 				check_pair(world, world->sites[j], world->sites[i]);
 				break;
 			}
@@ -246,6 +253,8 @@ static void check_reports(struct world *world)
 		const struct sim_site *site = world->sites[link->ends[i % 2]];
 		struct peer_status status;
 
+		if (link->is_barred)
+			continue;
 		engine_peer_status(link->peers[i % 2], &status);
 		if (!status.is_even || twin_state_of(site->engine) != TWIN_WHOLE)
 			world_fail(world, "I13", "silent, but %s reports %s", site_name(site),
@@ -264,6 +273,8 @@ static void check_comparing(struct world *world)
 	for (unsigned i = 0; i < world->link_count; i++) {
 		struct sim_site *site = world->sites[world->links[i].ends[0]];
 
+		if (world->links[i].is_barred)
+			continue;
 		engine_compare(site->engine, world->links[i].peers[0]);
 		site_after_input(site);
 	}
@@ -291,6 +302,30 @@ static void check_restarts(struct world *world)
 				   site_name(world->sites[i]));
 }
 
+/* Each machine that is away returns and must agree with its peer.  The links that had the turn
+ * follow, so the last machine of each circle has every write. */
+static void take_turns(struct world *world)
+{
+	unsigned order[LINKS_MAX], count = 0;
+
+	for (unsigned i = 0; i < world->link_count; i++)
+		if (world->links[i].is_barred)
+			order[count++] = i;
+	if (!count)
+		return;
+	for (unsigned i = 0; i < world->link_count; i++)
+		if (!world->links[i].is_barred)
+			order[count++] = i;
+	for (unsigned i = 0; i < count; i++) {
+		const unsigned *ends = world->links[order[i]].ends;
+
+		machines_give_turn(world, order[i]);
+		wait_for_silence(world);
+		let_all_in(world);
+		check_pair(world, world->sites[ends[0]], world->sites[ends[1]]);
+	}
+}
+
 void world_settle(struct world *world)
 {
 	world_tell(world, "faults stop");
@@ -299,6 +334,7 @@ void world_settle(struct world *world)
 	wait_for_silence(world);
 	world_tell(world, "silence");
 	let_all_in(world);
+	take_turns(world);
 	check_equal(world);
 	kept_check(world);
 	tokens_check(world);

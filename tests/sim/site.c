@@ -351,7 +351,7 @@ static struct engine_config config_of(struct sim_site *site)
 						 site->etcd ? 0 : sizeof(site->disk_id)),
 				.rules = site->world->rules[site->rule_set],
 				.gates = site->gates,
-				.readable = {.is_moved = site->twin_name[0]},
+				.readable = {.is_moved = true},
 				.twin = bytes_of_string(site->twin_name),
 				.is_hub = site->is_hub,
 				.space = site->space.keys,
@@ -369,7 +369,7 @@ static struct engine_config config_of(struct sim_site *site)
 				.notice = host_notice,
 			},
 		.cluster = {{7, site->cluster}},
-		.star = site->star,
+		.star = true,
 		.watermark = watermark,
 		.one_change = site_changes_alone(site),
 		.compare_every_ms = site->compare_every_ms,
@@ -571,7 +571,7 @@ void site_start(struct sim_site *guest)
 	char problem[STORE_PROBLEM_BYTES] = "";
 	enum err e;
 
-	if (host->running || host->gone)
+	if (host->running)
 		return;
 	for_each_guest (site, host)
 		begin(site);

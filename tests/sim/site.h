@@ -115,11 +115,10 @@ struct sim_site {
 	 * What belongs to the process stands there, and pointers to the parts here as well. */
 	struct sim_site *host;
 	struct space space;
-	char twin_name[8]; /* empty unless the topology has twins */
+	char twin_name[8];
 	char space_names[2][16];
 	char watermark_name[16]; /* the file on the disk */
 	bool is_hub;
-	bool star;
 	const struct gates *gates; /* or NULL */
 	bool lets_in;		   /* a person does */
 	bool waits;		   /* by its gates, for a person: waits.h */
@@ -128,9 +127,6 @@ struct sim_site {
 	int64_t acked_at_join;	   /* ... and as the hub knows it when the site joins again */
 	bool was_restored;
 	bool is_readmitting; /* the hub has not compared with the site since */
-	bool clone;
-	bool twin; /* the same identity as the one it was copied from */
-	bool gone; /* a clone that was destroyed */
 
 	/* Its store is a hub's mirror of this etcd, and the disk that hub's scratch; or NULL. */
 	struct sim_etcd *etcd;

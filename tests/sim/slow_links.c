@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/slow_links.h"
 
+#include "tests/sim/machines.h"
+
 #define LOOK_EVERY_MS 20000
 #define PROGRESS_WITHIN_MS 1800000 /* enough for a key with many large siblings */
 #define BUSY_BYTES (4096 / SLOW_SCALE) /* these two are as in sync/link/link.c */
@@ -52,6 +54,21 @@ int64_t slow_link_quiet_ms(void *site, struct engine_peer *peer)
 	return INT64_MAX;
 }
 
+/* Whether only machines that are away have the write. */
+static bool is_out_of_reach(const struct world *world, unsigned write)
+{
+	bool is_away = false;
+
+	for (unsigned i = 0; i < world->site_count; i++) {
+		if (!known_has(&world->sites[i]->now.known, write))
+			continue;
+		if (!machines_is_away(world->sites[i]))
+			return false;
+		is_away = true;
+	}
+	return is_away;
+}
+
 /* Counts each write once for each site that lacks it. */
 static unsigned count_backlog(const struct world *world)
 {
@@ -60,10 +77,11 @@ static unsigned count_backlog(const struct world *world)
 	for (unsigned i = 0; i < world->site_count; i++) {
 		const struct sim_site *site = world->sites[i];
 
-		for (unsigned j = 0; !site->gone && j < world->oracle.count; j++) {
+		for (unsigned j = 0; !machines_is_away(site) && j < world->oracle.count; j++) {
 			const struct sim_write *write = &world->oracle.writes[j];
 
 			count += world->keys[write->key].circle == site->circle && !write->lost &&
+				 !is_out_of_reach(world, j) &&
 				 !(site_is_ready(site) && site_has_heard(site, j));
 		}
 	}

@@ -2,6 +2,7 @@
 #include "tests/sim/tokens.h"
 
 #include "tests/sim/losses.h"
+#include "tests/sim/machines.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -104,6 +105,8 @@ void tokens_check(struct world *world)
 {
 	for (unsigned i = 0; i < world->site_count; i++)
 		for (unsigned j = 0; j < world->site_count; j++)
-			if (i != j && world->sites[i]->circle == world->sites[j]->circle)
+			if (i != j && world->sites[i]->circle == world->sites[j]->circle &&
+			    !machines_is_away(world->sites[i]) &&
+			    !machines_is_away(world->sites[j]))
 				check_pair(world->sites[i], world->sites[j]);
 }

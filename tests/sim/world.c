@@ -8,6 +8,7 @@
 #include "tests/sim/etcd.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/losses.h"
+#include "tests/sim/machines.h"
 #include "tests/sim/removal.h"
 #include "tests/sim/rule_texts.h"
 #include "tests/sim/settle.h"
@@ -175,7 +176,7 @@ static void make_sites(struct world *world)
 		else if (i == waiter)
 			waits_begin(site);
 		site->compare_every_ms = chance_one_in(&world->chance, 3) ? 600000 : 0;
-		if (world->plan->topology == TOPOLOGY_ETCD) /* silence may come with an audit */
+		if (topology_has_etcd(world->plan->topology)) /* silence may come with an audit */
 			site->compare_every_ms = 0;
 		if (forgetful)
 			site->hold_revisions = chance_between(&sizes, 1, SMALL_HOLD_REVISIONS);
@@ -199,7 +200,7 @@ static struct world *world_new(struct plan *plan, struct result *result, FILE *t
 	world->trace = trace;
 	world->chance = chance_of(plan->seed, 3);
 	world->next_number = 1;
-	world->circles = topology_has_twins(plan->topology) ? plan->sites / 2 : 1;
+	world->circles = plan->sites / 2;
 	clients_make_keys(world);
 	make_rules(world);
 	return world;
@@ -257,7 +258,7 @@ bool world_run(struct plan *plan, struct result *result, FILE *trace)
 		if (!plan->left_out[world->step]) {
 			world_count(world, SEEN_STEPS);
 			if (!removal_step(world, step) && !losses_step(world, step) &&
-			    !etcd_step(world, step))
+			    !machines_step(world, step) && !etcd_step(world, step))
 				step_do(world, step);
 
 			world_pass(world, step->pause_ms * (plan->slow_links ? 5 : 1));

@@ -19,8 +19,8 @@
 #include <setjmp.h>
 #include <stdio.h>
 
-#define SITES_MAX 8 /* a clone is one more */
-#define LINKS_MAX 24
+#define SITES_MAX 8 /* including twins and further machines */
+#define LINKS_MAX SITES_MAX
 #define KEYS_MAX 40
 #define RULE_SETS 3
 
@@ -50,7 +50,10 @@
 	X(DELETION_DUE, "deletion completed", true)                                                \
 	X(INCARNATION, "incarnation begun anew", true)                                             \
 	X(REFUSED, "peer refused", true)                                                           \
-	X(CLONE, "clone detected", true)                                                           \
+	X(CLONE, "site cloned", true) \
+	X(HUB_CLONE, "twin cloned with its hub", false) \
+	X(ADDED, "empty machine beside the old one", false) \
+	X(SWITCHED, "machine that was away returned", false)                                                           \
 	X(CLOCK_AHEAD, "peer's clock ahead", true)                                                 \
 	X(UNDONE, "restored to undo", true)                                                        \
 	X(BARRIER, "barrier", true)                                                                \
@@ -58,7 +61,7 @@
 	X(SESSION, "state session", true)                                                          \
 	X(SESSION_BROKEN, "state session broken off", true)                                        \
 	X(HALF_REVEALED, "keys of an unfinished reveal", true)                                     \
-	X(PIECES, "page in pieces", true)                                                          \
+	X(PIECES, "page in pieces", true) \
 	X(SEGMENTS, "segment of a large message", false)                                           \
 	X(RESUMED, "segment that reuses chunks", false)                                            \
 	X(DEFERRED, "large key fetched last", false)                                               \
@@ -118,14 +121,11 @@ struct result { /* in memory that a child of the runner shares with it */
  * ------------------------------------------------------------------------ */
 
 enum topology {
-	TOPOLOGY_STAR,
-	TOPOLOGY_PAIR,
-	TOPOLOGY_TREE,
-	TOPOLOGY_MESH,
-	TOPOLOGY_RANDOM,
-	TOPOLOGY_TWIN,	/* a hub with an engine for each site over one store; the default */
-	TOPOLOGY_ETCD,	/* the same, each in an etcd under hubs that come and go: etcd.h */
-	TOPOLOGY_BOXES, /* two boxes of one site: boxes/; only when asked for */
+	TOPOLOGY_TWIN,		/* a hub with an engine for each site over one store; the default */
+	TOPOLOGY_ETCD,		/* the same, each in an etcd under hubs that come and go: etcd.h */
+	TOPOLOGY_MACHINES,	/* `twin` with machines that take turns: machines.h */
+	TOPOLOGY_ETCD_MACHINES, /* `etcd` with such machines */
+	TOPOLOGY_BOXES,		/* an HA pair: pair/boxes.h */
 	TOPOLOGIES
 };
 
@@ -154,11 +154,12 @@ enum step_kind {
 	STEP_LEAP,
 	STEP_COMPARE,
 	STEP_RESTART, /* stop and start at once */
-	/* The rest occur only with twins. */
-	STEP_REMOVE, /* removal.h */
-	STEP_LOSE,   /* these three: losses.h */
+	STEP_REMOVE,  /* removal.h */
+	STEP_LOSE,    /* these three: losses.h */
 	STEP_REPLACE,
 	STEP_RETURN,
+	STEP_ADD, /* these two and STEP_CLONE: machines.h */
+	STEP_SWITCH,
 	STEP_KINDS
 };
 
@@ -184,7 +185,7 @@ struct plan {
 	unsigned count;
 };
 
-/* Everything follows from the seed.  With TOPOLOGIES, it also selects one without twins. */
+/* Everything follows from the seed. */
 void plan_make(struct plan *plan, uint64_t seed, enum topology topology);
 
 /* --- the run
@@ -221,7 +222,7 @@ struct world {
 	unsigned link_count;
 	struct sim_key keys[KEYS_MAX];
 	unsigned key_count;
-	unsigned circles; /* of sites that have keys in common: one, or in a twin one a site */
+	unsigned circles; /* of sites that have keys in common: topology.h */
 	struct rules *rules[RULE_SETS];
 	struct rules *gates; /* of one site in some runs, beside its rules */
 	struct rules *waits; /* of another */

@@ -1,34 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* log.pml - windows, cursors, vectors, wildcards and barriers between three sites, for one key.
+/* log.pml - windows, cursors, vectors, wildcards and barriers for one key, between a twin (site 0)
+ * and two machines of its site, such as a replaced machine and its successor.
  *
  * Writes and deletes come in any order with everything else.  After every step, what lives at a site
  * must be exactly what is in its vector and was replaced by nothing else in it.  A window or a
  * comparison is one step; a window can end before any row, as one would that was long under way.
  *
  * A dot is a bit; a write takes the next one, whoever writes, so an incarnation is new by
- * construction (incarnation.pml has the other half).  Not modelled: two keys, so neither windows cut
- * inside a merge nor claims.
+ * construction (incarnation.pml has the other half).  There is only one key, so windows that are cut
+ * inside a merge are not modelled.
  *
- * What the runs of run.sh show:
- * - a barrier after every comparison that brought dots is enough, also when a backup is put back
- *   (mesh, star, -restore); windows end (-ends), but not if wildcards are told on whatever they
- *   bring (always-relay); what could be left out may be told (mesh-oversend)
- * - the engine's rule for a star is enough, too (star-rule-once): the hub sets none for dots of the
- *   compared site, until it is restored, and who is restored compares.  Without these two conditions
- *   it fails (star-rule-restore, star-rule-hub-restore, star-once-reads-on); where nobody is
- *   restored neither is needed (star-rule)
- * - a hub that alone sets barriers, for all dots, is enough as well (hub-rule-restore), and fails
- *   where who is restored does not compare (hub-rule-reads-on)
- * - NO_WILDCARD does no harm in a mesh: there every comparison sets a barrier, and wildcards matter
- *   only while one is under way
+ * The model uses the rule of needs_barrier().  The twin sets no barrier for the dots of the machine
+ * with which it has compared, unless the twin was restored.  A restored server trusts no cursor.
  *
- * Switches.  Scope: DOTS (writes in all, at most 4), QUEUE (rows that a reader may lag), STAR (site
- * 0 is the hub; else everybody talks to everybody), RESTORE (one backup is taken and put back),
- * OVERSEND (what could be suppressed need not be).
- * Rules: STAR_RULE (the hub alone sets barriers, for what others than the peer wrote), STAR_RULE_ONCE
- * (the same until the hub is restored, then for everything), HUB_RULE (the hub alone, for
- * everything), RESTORED_COMPARES (a restored site trusts no cursor).
- * Mistakes: NO_WILDCARD, LIVE_DOTS, NO_BARRIER, BARRIER_SPARES_HEAD, DISCARD, ALWAYS_RELAY.
+ * Switches.  Scope: DOTS (writes in all, at most 4), QUEUE (rows that a reader may lag), RESTORE
+ * (one backup is taken and put back), OVERSEND (what could be suppressed need not be).
+ * Mistakes: NO_WILDCARD, LIVE_DOTS, NO_BARRIER, BARRIER_SPARES_HEAD, DISCARD, ALWAYS_RELAY,
+ * RESTORED_SPARES (a restored twin sets no more barriers than before), RESTORED_READS_ON (a restored
+ * server keeps its cursors).
  * Property: VANISH checks less, see check(); PROGRESS is for pan's search for endless windows. */
 
 #ifndef DOTS
@@ -84,25 +73,17 @@ bool hub_restored;
 byte saved_live, saved_seen;
 #endif
 
-#ifdef STAR
 #define LINKED(x, y) ((x) == 0 || (y) == 0)
-#else
-#define LINKED(x, y) 1
-#endif
 
-/* Whether a comparison that brought `gain` from site w makes the cursors of r's readers no good. */
-#if defined(STAR_RULE)
-#define GAINED(dot, w) ((dot) < DOTS && (gain & BIT(dot)) && owner[(dot) % DOTS] != w)
-#define BARRIER_DUE(r, w) (r == 0 && (GAINED(0, w) || GAINED(1, w) || GAINED(2, w) || GAINED(3, w)))
-#elif defined(STAR_RULE_ONCE)
-#define GAINED(dot, w) ((dot) < DOTS && (gain & BIT(dot)) && owner[(dot) % DOTS] != w)
-#define BARRIER_DUE(r, w) (r == 0 && ((hub_restored && gain) || \
-	GAINED(0, w) || GAINED(1, w) || GAINED(2, w) || GAINED(3, w)))
-#elif defined(HUB_RULE)
-#define BARRIER_DUE(r, w) (r == 0 && gain)
+/* Whether a comparison that brought `gain` from site w invalidates the cursors of r's readers. */
+#if defined(RESTORE) && !defined(RESTORED_SPARES)
+#define IS_RESTORED hub_restored
 #else
-#define BARRIER_DUE(r, w) gain
+#define IS_RESTORED 0
 #endif
+#define GAINED(dot, w) ((dot) < DOTS && (gain & BIT(dot)) && owner[(dot) % DOTS] != w)
+#define BARRIER_DUE(r, w) (r == 0 && ((IS_RESTORED && gain) || \
+	GAINED(0, w) || GAINED(1, w) || GAINED(2, w) || GAINED(3, w)))
 
 #ifdef BARRIER_SPARES_HEAD
 #define BARRED(cursor) (unread[cursor] != 0)
@@ -404,7 +385,7 @@ inline restore(s)
 		c = CURSOR(SAVED, i);
 		no_rows();
 		unread[c] = 0;
-#ifdef RESTORED_COMPARES
+#ifndef RESTORED_READS_ON
 		c = CURSOR(s, i);
 		if
 		:: READS(s, i) -> no_rows(); unread[c] = NONE
@@ -441,11 +422,7 @@ inline restore(s)
 
 #define NEWS(r, w) (seen[w] & ~seen[r])
 /* Sites that are alike are not told apart: the first write is the hub's or the first one's. */
-#ifdef STAR
 #define MAY_WRITE(s) (dots < DOTS && (dots || (s) < 2))
-#else
-#define MAY_WRITE(s) (dots < DOTS && (dots || (s) == 0))
-#endif
 #define WRITE(s) \
 	:: d_step { MAY_WRITE(s) -> write(s, false) } MARK(progress_put_##s) \
 	:: d_step { MAY_WRITE(s) && live[s] -> write(s, true) } MARK(progress_delete_##s)
@@ -485,9 +462,6 @@ init {
 end:	do
 	WRITE(0) WRITE(1) WRITE(2)
 	PAIR(0, 1) PAIR(1, 0) PAIR(0, 2) PAIR(2, 0)
-#ifndef STAR
-	PAIR(1, 2) PAIR(2, 1)
-#endif
 #ifdef RESTORE
 	SAVE(0) SAVE(1) SAVE(2)
 #endif

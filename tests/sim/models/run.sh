@@ -12,26 +12,18 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 rows() {
 	cat <<'ROWS'
-holds    mesh                   log
-holds    mesh-restore           log -DRESTORE -DDOTS=2
-holds    mesh-oversend          log -DOVERSEND -DDOTS=2 -DQUEUE=3
-holds    star                   log -DSTAR
-holds    star-restore           log -DSTAR -DRESTORE
-holds    star-rule              log -DSTAR -DSTAR_RULE
-holds    hub-rule-restore       log -DSTAR -DHUB_RULE -DRESTORE -DRESTORED_COMPARES -DDOTS=2
-holds    star-rule-once         log -DSTAR -DSTAR_RULE_ONCE -DRESTORE -DRESTORED_COMPARES -DDOTS=2
-fails    no-barrier             log -DNO_BARRIER
-fails    barrier-spares-head    log -DBARRIER_SPARES_HEAD
-fails    no-wildcard            log -DSTAR -DSTAR_RULE -DNO_WILDCARD
+holds    log                    log
+holds    log-restore            log -DRESTORE -DDOTS=2
+holds    log-oversend           log -DOVERSEND -DDOTS=2 -DQUEUE=3
+fails    no-barrier             log -DRESTORE -DNO_BARRIER
+fails    barrier-spares-head    log -DRESTORE -DBARRIER_SPARES_HEAD
+fails    no-wildcard            log -DNO_WILDCARD
 fails    live-dots              log -DLIVE_DOTS
 fails    discard                log -DDISCARD -DVANISH
-fails    star-rule-restore      log -DSTAR -DSTAR_RULE -DRESTORE -DDOTS=2
-fails    star-rule-hub-restore  log -DSTAR -DSTAR_RULE -DRESTORE -DRESTORED_COMPARES
-fails    star-once-reads-on     log -DSTAR -DSTAR_RULE_ONCE -DRESTORE -DDOTS=2
-fails    hub-rule-reads-on      log -DSTAR -DHUB_RULE -DRESTORE -DDOTS=2
-ends     mesh-ends              log -DPROGRESS -DDOTS=2
-ends     star-rule-ends         log -DPROGRESS -DDOTS=2 -DSTAR -DSTAR_RULE
-endless  always-relay           log -DPROGRESS -DDOTS=2 -DSTAR -DSTAR_RULE -DALWAYS_RELAY
+fails    restored-spares        log -DRESTORE -DRESTORED_SPARES
+fails    restored-reads-on      log -DRESTORE -DRESTORED_READS_ON -DDOTS=2
+ends     log-ends               log -DPROGRESS -DDOTS=2
+endless  always-relay           log -DPROGRESS -DDOTS=2 -DALWAYS_RELAY
 holds    crash                  incarnation -DCRASH
 holds    restore-files          incarnation -DCRASH -DRESTORE_FILES
 holds    restore-machine        incarnation -DCRASH -DRESTORE_MACHINE -DPEERS=1
@@ -61,10 +53,8 @@ fails    lineage-stale-loses    lineage -DMISTAKE=STALE_LOSES
 fails    lineage-no-peer-had    lineage -DMISTAKE=NO_PEER_HAD
 ROWS
 	[ "$long" = 0 ] || cat <<'ROWS'
-holds    long-mesh-restore      log -DRESTORE
-holds    long-mesh-oversend     log -DOVERSEND -DQUEUE=3
-holds    long-hub-rule-restore  log -DSTAR -DHUB_RULE -DRESTORE -DRESTORED_COMPARES
-holds    long-star-rule-once    log -DSTAR -DSTAR_RULE_ONCE -DRESTORE -DRESTORED_COMPARES
+holds    long-log-restore       log -DRESTORE
+holds    long-log-oversend      log -DOVERSEND -DQUEUE=3
 holds    long-clone-disk        incarnation -DCLONE_DISK -DCRASH -DWRITES=4 -DREVISIONS=8 -DINCARNATIONS=4
 holds    long-lineage-promotion lineage -DPROMOTIONS=1
 holds    long-lineage-outages   lineage -DOUTAGES=2
