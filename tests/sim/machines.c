@@ -5,8 +5,12 @@
 #include "sync/core/engine/peer/twin_state.h"
 #include "tests/sim/etcd.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/losses.h"
+#include "tests/sim/removal.h"
 #include "tests/sim/topology.h"
 #include "tests/sim/waits.h"
+
+#define FIRST_RESYNC_MS 5000 /* to reconnect after a restore, and to compare */
 
 static struct sim_site *twin_of(const struct world *world, unsigned circle)
 {
@@ -59,16 +63,59 @@ static bool may_switch(const struct world *world, unsigned circle)
 	       twin_state_of(twin->engine) != TWIN_PARTIAL;
 }
 
-static void switch_link(struct world *world, unsigned first)
+static bool try_switch(struct world *world, unsigned link)
 {
-	for (unsigned i = 0; i < world->link_count; i++) {
-		unsigned link = (first + i) % world->link_count;
+	if (!may_switch(world, circle_of(world, link)))
+		return false;
+	world_count(world, SEEN_SWITCHED);
+	machines_give_turn(world, link);
+	return true;
+}
 
-		if (world->links[link].is_barred && may_switch(world, circle_of(world, link))) {
-			world_count(world, SEEN_SWITCHED);
-			machines_give_turn(world, link);
-			return;
-		}
+/* A barrier matters if the server that two links share has forgotten a key, which one of its peers
+ * still has and the other has deleted.  The first peer must also leave with a valid cursor before
+ * that server has fetched the key.  Random steps hardly ever produce this order. */
+static void visit_across_restore(struct world *world, unsigned visiting, struct chance *chance)
+{
+	const unsigned *ends = world->links[visiting].ends;
+	struct sim_site *center = world->sites[ends[machines_is_away(world->sites[ends[0]])]];
+	const uint64_t *resyncs = &world->result->seen[SEEN_SESSION];
+	struct sim_site *present;
+	unsigned link = 0;
+	uint64_t before;
+
+	while (world->links[link].is_barred || circle_of(world, link) != center->circle)
+		link++;
+	ends = world->links[link].ends;
+	present = world->sites[ends[ends[0] == center->number]];
+	if (center->etcd)
+		return;
+	removal_back_up(center, chance);
+	removal_write_and_delete(present, chance);
+	if (!try_switch(world, visiting))
+		return;
+	removal_write_and_delete(present, chance);
+	removal_restore(center, chance);
+	before = *resyncs;
+	for (int ms = 0; ms < FIRST_RESYNC_MS && *resyncs == before; ms++)
+		world_pass(world, 1);
+	if (try_switch(world, link))
+		world_pass(world, FIRST_RESYNC_MS);
+}
+
+static void switch_link(struct world *world, const struct step *step)
+{
+	struct chance chance = chance_of(step->chance, 0);
+
+	for (unsigned i = 0; i < world->link_count; i++) {
+		unsigned link = (step->target + i) % world->link_count;
+
+		if (!world->links[link].is_barred)
+			continue;
+		if (chance_one_in(&chance, 8))
+			visit_across_restore(world, link, &chance);
+		try_switch(world, link);
+		return;
 	}
 }
 
@@ -154,6 +201,9 @@ static bool is_copyable(struct sim_site *host)
 		 * write. */
 		if (site->running && site->engine->heal.common < site->engine->heal.end)
 			return false;
+		/* A copy also renames what a hub's clients have written during a recovery. */
+		if (site->is_hub && (!site->running || losses_is_recovering(site)))
+			return false;
 	}
 	return true;
 }
@@ -215,6 +265,6 @@ bool machines_step(struct world *world, const struct step *step)
 	else if (step->kind == STEP_ADD)
 		add_empty(world->sites[site->circle], step->chance);
 	else
-		switch_link(world, step->target);
+		switch_link(world, step);
 	return true;
 }

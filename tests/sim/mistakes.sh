@@ -46,10 +46,10 @@ must_fail stale-stage 300
 must_fail show-early 50
 must_fail cut-inside 50
 must_fail sees-all 200
-# These need a third site.
-must_fail no-wildcard 20 --topology any
-must_fail no-barrier 2000 --topology any # other comparisons mostly find the keys, too
-must_fail live-dots 20 --topology any
+# These need a second machine of a site or a hub.
+must_fail no-wildcard 50 --topology machines
+must_fail live-dots 50 --topology machines
+must_fail no-barrier 600 --topology machines # other comparisons mostly find the keys, too
 must_fail one-journal 300 --topology etcd
 must_fail old-deletes 300 --topology twin
 must_fail old-deletes 600 --topology etcd

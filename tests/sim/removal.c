@@ -137,7 +137,7 @@ static bool is_settled(const struct sim_site *site)
 	return !site->host->full && !(site->etcd && site->etcd->is_set_back);
 }
 
-static void write_and_delete(struct sim_site *site, struct chance *chance)
+void removal_write_and_delete(struct sim_site *site, struct chance *chance)
 {
 	struct plan *plan = site->world->plan;
 	bool deletes = plan->deletes;
@@ -235,8 +235,7 @@ void removal_note_restore(const struct sim_site *target)
 	}
 }
 
-/* The site then has objects whose deletes it has forgotten, beside those of the clean-up. */
-static void restore_site(struct sim_site *site, struct chance *chance)
+void removal_restore(struct sim_site *site, struct chance *chance)
 {
 	const struct step step = {
 		.kind = STEP_RESTORE, .target = site->number, .chance = chance_next(chance)};
@@ -246,16 +245,15 @@ static void restore_site(struct sim_site *site, struct chance *chance)
 		step_do(site->world, &step);
 	if (!site->running)
 		site_start(site);
-	world_pass(site->world, RESTART_MS);
 }
 
-static void back_up_and_delete(struct sim_site *site, struct chance *chance)
+void removal_back_up(struct sim_site *site, struct chance *chance)
 {
 	const struct step step = {
 		.kind = STEP_BACKUP, .target = site->number, .chance = chance_next(chance)};
 
-	step_do(site->world, &step);
-	write_and_delete(site, chance);
+	if (!removal_step(site->world, &step))
+		step_do(site->world, &step);
 }
 
 static void remove_site(struct world *world, unsigned circle, struct chance chance)
@@ -264,14 +262,19 @@ static void remove_site(struct world *world, unsigned circle, struct chance chan
 	struct link *link = &world->links[circle];
 	bool purges = chance_one_in(&chance, 3), restores = chance_one_in(&chance, 2);
 
-	if (restores)
-		back_up_and_delete(site, &chance);
+	if (restores) {
+		removal_back_up(site, &chance);
+		removal_write_and_delete(site, &chance);
+	}
 	world_tell(world, "%3u remove %s", world->step, site_name(site));
 	link->cut = true;
 	net_break(world, circle);
-	write_and_delete(hub, &chance);
-	if (restores)
-		restore_site(site, &chance);
+	removal_write_and_delete(hub, &chance);
+	/* The site then has objects whose deletes it has forgotten, beside those of the clean-up. */
+	if (restores) {
+		removal_restore(site, &chance);
+		world_pass(world, RESTART_MS);
+	}
 	sim_disk_kill_after(hub->host->disk, 0);
 	if (site_is_ready(site) && site_is_ready(hub)) {
 		hub->acked_at_removal = acked_of(hub);

@@ -20,5 +20,10 @@ void removal_note_row(struct sim_site *site, unsigned key, const struct log_row 
 		      const struct reading *reading);
 /* Notices that the hub has compared with the site that joined again. */
 void removal_look(struct sim_site *site);
+/* Lets the site's clients make a few writes, most of which are deletes. */
+void removal_write_and_delete(struct sim_site *site, struct chance *chance);
+void removal_back_up(struct sim_site *site, struct chance *chance);
+/* Restores the site's backup, if it has one, and starts the site. */
+void removal_restore(struct sim_site *site, struct chance *chance);
 
 #endif

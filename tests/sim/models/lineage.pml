@@ -25,7 +25,7 @@
  *       witness then grants the next failover
  *
  * Not modelled: `snapshot restore`, users and roles, a full list of terms, a merge in batches,
- * self-repair, peers of release 0.3.0, and the incident for a restored witness. */
+ * self-repair, and the incident for a restored witness. */
 #ifndef WRITES
 #define WRITES 2
 #endif
