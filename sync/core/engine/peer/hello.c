@@ -354,6 +354,25 @@ static void start_pulls(struct engine_peer *peer)
 	}
 }
 
+/* A twin that merges windows in parts has those writes in its log in another order than they were
+ * made (parts.h).  A window from that log could give another machine a write without an earlier
+ * one, so a machine that lacks such writes gets them in a full resync. */
+static bool lacks_parts(const struct engine *engine, const struct hello *hello, enum group group)
+{
+	const struct vector *ours = &engine->clock.groups[group].now;
+
+	if (!engine->config.one_change || engine->record_count < 2)
+		return false;
+	for (size_t i = 0; i < ours->count; i++) {
+		const struct actor *actor = &ours->entries[i].actor;
+
+		if (actor_compare(actor, &engine->clock.self) &&
+		    vector_last(ours, actor) > vector_last(&hello->vectors[group], actor))
+			return true;
+	}
+	return false;
+}
+
 static void answer_came(struct engine_peer *peer, const struct hello *hello)
 {
 	struct engine *engine = peer->engine;
@@ -371,7 +390,9 @@ static void answer_came(struct engine_peer *peer, const struct hello *hello)
 	for (int group = 0; group < GROUPS; group++) {
 		int64_t cursor = hello->cursors[group];
 
-		push_start(peer, group, cursor > end ? 0 : cursor);
+		if (cursor > end || lacks_parts(engine, hello, group))
+			cursor = 0;
+		push_start(peer, group, cursor);
 	}
 	engine_notice(engine, NOTICE_PEER_READY, peer, bytes_of(NULL, 0), "");
 }
