@@ -9,6 +9,18 @@
 #include "sync/fleet/control/control_upgrade.h"
 #include "sync/fleet/control/control_window.h"
 
+/* Continues the sentence about a delivery that the site has not confirmed. */
+static const char *explain_silence(const struct site_slot *slot)
+{
+	if (!slot->site->is_disconnected)
+		return slot->site->has_held_changes ? ", and has changes pending approval" : "";
+	if (slot->state != DELIVERY_FAILED)
+		return ", and is disconnected";
+	return ", and is disconnected. Check whether the revision has cut it off. If not, "
+	       "reconnect "
+	       "the site, or raise maxFailed to continue without it";
+}
+
 static void describe_progress(const struct site_slot *slot, char *message)
 {
 	bool has_failed = slot->all_marks & MARK_FAILED;
@@ -29,9 +41,7 @@ static void describe_progress(const struct site_slot *slot, char *message)
 			    when);
 	else if (!receipt_confirms(&slot->receipt, slot->receipt.revision))
 		message_set(message, "The site has not confirmed the delivery %s%s", when,
-			    slot->site->is_disconnected	   ? ", and is disconnected"
-			    : slot->site->has_held_changes ? ", and has changes pending approval"
-							   : "");
+			    explain_silence(slot));
 	else if (control_describe_jobs(slot, detail, message))
 		return;
 	else if (slot->has_failed && slot->stability.relapses >= RELAPSES_MAX)
@@ -46,13 +56,9 @@ static void describe_progress(const struct site_slot *slot, char *message)
 			    "The health of %.*s is unknown, because the hub cannot decode it",
 			    BYTES_ARGS(control_first_marked(slot, MARK_UNKNOWN)));
 	else if (!(slot->all_marks & MARK_PROGRESSING) && !receipt_is_checked(&slot->receipt))
-		message_set(
-			message,
-			"The site has not reported %s whether it holds delivered changes%s", when,
-			slot->site->is_disconnected
-				? ", and is disconnected"
-				: ". A site of release 0.3.0 or earlier needs 30 s for that, and "
-				  "a hub of a later release");
+		message_set(message,
+			    "The site has not reported %s whether it holds delivered changes%s",
+			    when, slot->site->is_disconnected ? ", and is disconnected" : "");
 	else if (!(slot->all_marks & MARK_PROGRESSING) &&
 		 (slot->health.all_notes & NOTE_MAY_BE_STALE))
 		message_set(message, "The status of %.*s may still describe the previous revision",
@@ -130,6 +136,29 @@ static void describe_state(const struct site_slot *slot, enum step_reason reason
 									  : texts[slot->state]);
 }
 
+/* No revision replaces a local value that wins, so only a reset ends what it causes. */
+static void advise_reset(const struct site_slot *slot, char *ret_message)
+{
+	struct bytes key = {0};
+
+	ret_message[0] = 0;
+	for (size_t i = 0; slot->marked && i < slot->marked->count && !key.size; i++)
+		if ((slot->marks[i] & MARK_MODIFIED) &&
+		    (slot->marks[i] & (MARK_FAILED | MARK_PROGRESSING)))
+			key = slot->marked->objects[i].key;
+	if (slot->state == DELIVERY_MODIFIED && slot->receipt.kept)
+		message_set(ret_message,
+			    "The site does not count toward minReady. To discard its local "
+			    "changes, run: kedge fleet reset %s --site %s",
+			    slot->placement->name, slot->site->name);
+	else if (slot->state == DELIVERY_FAILED && slot->has_failed && key.size &&
+		 !(slot->all_marks & MARK_STALE))
+		message_set(ret_message,
+			    "%.*s has a local change. If that is the cause, run: kedge fleet reset "
+			    "%s --site %s",
+			    BYTES_ARGS(key), slot->placement->name, slot->site->name);
+}
+
 static void append(char *message, const char *sentence)
 {
 	char old[FLEET_MESSAGE_BYTES];
@@ -155,6 +184,8 @@ void control_describe(const struct fleet_controller *controller, const struct si
 			    slot->receipt.hold == HOLD_OWN ? " of this Placement" : "",
 			    slot->site->name);
 	describe_state(slot, step.reason, sentence);
+	append(ret_message, sentence);
+	advise_reset(slot, sentence);
 	append(ret_message, sentence);
 	if (slot->has_failed && slot->state != DELIVERY_FAILED) {
 		message_set(sentence, "It still has revision %s, which has failed there",

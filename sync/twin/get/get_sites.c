@@ -6,6 +6,7 @@
 #include "shim/base/grow.h"
 #include "shim/base/plain.h"
 #include "shim/base/slice.h"
+#include "shim/base/time_text.h"
 #include "sync/core/object/object_json.h"
 #include "sync/enrol/name.h"
 #include "sync/etcd/ranges.h"
@@ -101,11 +102,11 @@ static void read_status(struct get_site *site, const json_t *object, int64_t now
 	for (enum card_state state = 0; state < CARD_STATES; state++)
 		if (object_json_is(object, "status.state", card_states[state]))
 			site->state = state;
-	columns_read_time(object_json_text(object, "status.lastSyncTime"), &site->last_sync_s);
+	time_parse(object_json_text(object, "status.lastSyncTime"), &site->last_sync_s);
 	site->has_partial_twin = json_is_true(object_json_at(object, "status.partialTwin"));
 	site->has_held_changes = object_json_integer(object, "status.held") > 0 ||
 				 site->state == CARD_OBJECTS_TOO_LARGE;
-	/* This covers a hub whose writes hang, and the unconfirmed objects of release 0.4.0. */
+	/* This covers a hub whose writes hang. */
 	if (site->state == CARD_IN_SYNC && site->last_sync_s &&
 	    now_s - site->last_sync_s > STALE_OBJECT_S)
 		site->state = CARD_UNKNOWN;
@@ -184,8 +185,8 @@ static bool take_fleet_object(void *context, size_t index, const struct kv *kv)
 	}
 	/* A hub forgets this time when it restarts, but the copy keeps it. */
 	if (!site->last_sync_s)
-		columns_read_time(object_json_text(object.json, "status.lastSyncTime"),
-				  &site->last_sync_s);
+		time_parse(object_json_text(object.json, "status.lastSyncTime"),
+			   &site->last_sync_s);
 	if (selector)
 		site->is_selected = label_selector_matches(
 			selector, object_json_at(object.json, "metadata.labels"));
@@ -301,11 +302,10 @@ static int select_names(struct get_sites *sites, struct bytes names)
 		struct get_site *site = find_site(sites, name);
 
 		if (!site)
-			return verb_cannot("the hub has no twin of this name; shared sites have "
-					   "none. Run `kedge get sites` "
-					   "for a list, or select sites with LABEL=VALUE.",
-					   "read the site \"%.*s\"", (int)name.size,
-					   (const char *)name.data);
+			return verb_cannot(
+				"the hub has no twin of this name. Run `kedge get sites` "
+				"for a list, or select sites with LABEL=VALUE.",
+				"read the site \"%.*s\"", (int)name.size, (const char *)name.data);
 		site->is_selected = true;
 	}
 	return EXIT_OK;

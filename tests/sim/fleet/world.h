@@ -133,10 +133,8 @@ struct sim_site {
 	bool do_pods_fail;     /* Their replacement reports a failure. */
 	int minor;	       /* of its Kubernetes */
 	int64_t pods_ready_ms; /* Until then, a Pod of each main workload is being replaced. */
-	bool is_old_release;   /* It does not check its receipts, and reports an old count. */
-	int64_t counted_held;  /* what it counted just after its last report */
-	struct held_reports reports;
-	int64_t reconciled; /* the head at which the controller manager had nothing to do */
+	bool checks_late;      /* Its kedge skips most of its checks for held changes. */
+	int64_t reconciled;    /* the head at which the controller manager had nothing to do */
 };
 
 /* --- what the operator has declared ----------------------------------------------------------- */
@@ -184,6 +182,8 @@ struct hub_model {
 	int64_t held_sequence[PLACEMENTS];	  /* the last release that needs that decision */
 	int64_t values_ms[SITES_MAX][PLACEMENTS]; /* of the last delivery that changed values */
 	int64_t released_ms[PLACEMENTS];
+	/* Each twin's receipt at the last release, if the site had answered it by then. */
+	struct receipt answered_at_release[SITES_MAX][PLACEMENTS];
 	int release[PLACEMENTS];	   /* the number of the current one */
 	int passed_release[PLACEMENTS][3]; /* by stage_slot() */
 	int64_t passed_ms[PLACEMENTS][3];  /* likewise */
@@ -228,13 +228,14 @@ struct world {
 	size_t txn_objects_max;
 	bool has_faults; /* of requests to the hub */
 	bool is_hub_full;
-	bool has_kubelets;	/* Only then do Placements have spec.images. */
-	bool is_unattended;	/* Only then are there windows, rollbacks and relapses. */
-	bool has_helm;		/* Only Helm changes the first Placement's objects. */
-	bool restores_hold;	/* Otherwise they stand for those of an etcd, without --hold. */
-	bool is_loss_unnoticed; /* Nobody repeats the upgrades that a restore has lost. */
-	int64_t last_fault_ms;	/* when a request last failed or was disturbed */
-	int64_t changed_ms;	/* when the operator last changed an object of the fleet */
+	bool has_kubelets;	 /* Only then do Placements have spec.images. */
+	bool is_unattended;	 /* Only then are there windows, rollbacks and relapses. */
+	bool has_helm;		 /* Only Helm changes the first Placement's objects. */
+	bool restores_hold;	 /* Otherwise they stand for those of an etcd, without --hold. */
+	bool has_rare_histories; /* that single steps almost never produce */
+	bool is_loss_unnoticed;	 /* Nobody repeats the upgrades that a restore has lost. */
+	int64_t last_fault_ms;	 /* when a request last failed or was disturbed */
+	int64_t changed_ms;	 /* when the operator last changed an object of the fleet */
 	int uids;
 };
 
