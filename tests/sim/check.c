@@ -822,8 +822,6 @@ void site_check_sent(struct sim_site *site, struct bytes bytes)
 	if (message.kind == MESSAGE_SESSION_PAGE)
 		check_entries(site, message.as.session_page.entries,
 			      message.as.session_page.entry_count);
-	if (message.kind == MESSAGE_SESSION_PAGE && message.as.session_page.whole_bytes)
-		world_count(site->world, SEEN_PIECES);
 	message_fini(&message);
 	arena_fini(&arena);
 }

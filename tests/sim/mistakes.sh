@@ -49,6 +49,7 @@ must_fail sees-all 200
 # These need a second machine of a site or a hub.
 must_fail no-wildcard 50 --topology machines
 must_fail live-dots 50 --topology machines
+must_fail own-hubs 50 --topology machines
 must_fail no-barrier 600 --topology machines # other comparisons mostly find the keys, too
 must_fail one-journal 300 --topology etcd
 must_fail old-deletes 300 --topology twin

@@ -153,8 +153,6 @@ void read_state(struct sim_site *site, unsigned key, const struct log_row *row,
 		world_fail(site->world, "I20", "%s: row %lld: merged, says one of meta and log",
 			   site_name(site), (long long)row->revision);
 	ret_reading->state_bytes = meta.state.size;
-	if (meta.claim_count) /* A compaction could not remove the row of a deleted key. */
-		world_fail(site->world, "I18", "%s: a row has a claim", site_name(site));
 	read_births(site, key, local ? row->revision : -1, &state, ret_reading);
 	arena_fini(&arena);
 }

@@ -71,8 +71,7 @@ static void stop_faults(struct world *world)
 /* Segments and their acknowledgments do not count: some runs have very small ones. */
 static uint64_t messages(const struct world *world)
 {
-	return world->result->seen[SEEN_MESSAGES] -
-	       2 * (world->result->seen[SEEN_PIECES] + world->result->seen[SEEN_SEGMENTS]);
+	return world->result->seen[SEEN_MESSAGES] - 2 * world->result->seen[SEEN_SEGMENTS];
 }
 
 static void fail_loud(struct world *world, const char *what)

@@ -369,7 +369,6 @@ static struct engine_config config_of(struct sim_site *site)
 				.notice = host_notice,
 			},
 		.cluster = {{7, site->cluster}},
-		.star = true,
 		.watermark = watermark,
 		.one_change = site_changes_alone(site),
 		.compare_every_ms = site->compare_every_ms,

@@ -61,7 +61,6 @@
 	X(SESSION, "state session", true)                                                          \
 	X(SESSION_BROKEN, "state session broken off", true)                                        \
 	X(HALF_REVEALED, "keys of an unfinished reveal", true)                                     \
-	X(PIECES, "page in pieces", true) \
 	X(SEGMENTS, "segment of a large message", false)                                           \
 	X(RESUMED, "segment that reuses chunks", false)                                            \
 	X(DEFERRED, "large key fetched last", false)                                               \

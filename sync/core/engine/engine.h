@@ -95,8 +95,7 @@ struct engine_host {
 struct engine_config {
 	struct ledger_config ledger; /* the stamper's, too */
 	struct engine_host host;
-	struct site cluster; /* sites of another cluster are refused */
-	bool star; /* all others hear of each other through this site alone, or it has one peer */
+	struct site cluster;	/* sites of another cluster are refused */
 	struct bytes watermark; /* the file as it was found; empty: none */
 	uint64_t run; /* of this process, and of the one before it; 0: not said (hello.run) */
 	uint64_t run_before;

@@ -38,7 +38,7 @@ struct ledger_config {
 	 * replicates only some has a single peer, which replicates all.  engine_take_namespaces()
 	 * changes this field. */
 	struct bytes namespaces;
-	struct bytes twin; /* for a twin, the site's name as the rules use it; otherwise empty */
+	struct bytes twin; /* the site's name as the rules use it */
 	bool is_hub;
 	bool keeps_volumes;	 /* at a site: kept_volume.h */
 	int64_t keep_deleted_ms; /* deleted.h; 0: deleted objects are not kept */
@@ -50,11 +50,6 @@ struct ledger_config {
 	struct bytes others;
 	unsigned mistakes; /* tests only: see mistakes.h */
 };
-
-static inline bool ledger_is_site_of_twin(const struct ledger_config *config)
-{
-	return config->twin.size && !config->is_hub;
-}
 
 static inline int64_t ledger_wall_ms(const struct ledger_config *config)
 {

@@ -24,7 +24,7 @@ enum err deleted_namespaces_note(struct stamper *stamper, struct space_apply *ap
 	struct bytes list;
 	enum err e;
 
-	if (!ledger_is_site_of_twin(&stamper->config) || !slice_is(key->resource, "namespaces"))
+	if (stamper->config.is_hub || !slice_is(key->resource, "namespaces"))
 		return ERR_OK;
 	e = deleted_namespaces_get(apply, &list);
 	if (e || list.size + key->name.size > LIST_BYTES_MAX)

@@ -11,6 +11,7 @@
 	X(DISCARD, "discard", "siblings that a rule does not choose are dropped")                  \
 	X(NO_WILDCARD, "no-wildcard", "rows of a session are suppressed like others")              \
 	X(NO_BARRIER, "no-barrier", "a session that learned dots without keys sets no barrier")    \
+	X(OWN_HUBS, "own-hubs", "a server knows only the hubs that it has met itself") \
 	X(NO_BUMP, "no-bump", "a restored or copied site keeps its incarnation")                   \
 	X(LIVE_DOTS, "live-dots", "what a row touched is taken for the dots that live in it")      \
 	X(NOT_DURABLE, "not-durable", "windows are cut before the disk has them")                  \

@@ -90,7 +90,7 @@ static enum err find_at_hub(struct space_apply *apply, const struct dot *dot, st
 
 bool spec_base_applies(const struct stamper *stamper, const struct rules_subject *subject)
 {
-	return ledger_is_site_of_twin(&stamper->config) && !subject->rule->atomic &&
+	return !stamper->config.is_hub && !subject->rule->atomic &&
 	       rules_flow(subject, NULL) == FLOW_BOTH;
 }
 

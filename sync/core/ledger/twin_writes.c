@@ -163,16 +163,11 @@ static enum err note_deleted_carrier(struct stamper *stamper, struct space_apply
 
 /* --- the hook --------------------------------------------------------------------------------- */
 
-static bool is_twin(const struct stamper *stamper)
-{
-	return stamper->config.is_hub && stamper->config.twin.size;
-}
-
 const struct rule *twin_writes_rule(const struct stamper *stamper, struct bytes key)
 {
 	static const struct rule observed = {.flow = FLOW_NEVER};
 
-	if (!is_twin(stamper) || key.size > SPACE_NAME_BYTES ||
+	if (!stamper->config.is_hub || key.size > SPACE_NAME_BYTES ||
 	    !scope_key(stamper->scope, key).name.size || is_listed(stamper, key, housekeeping))
 		return NULL;
 	return &observed;
@@ -196,7 +191,7 @@ enum err twin_writes_note(struct stamper *stamper, struct space_apply *apply,
 {
 	struct rules_subject subject;
 
-	if (!is_twin(stamper))
+	if (!stamper->config.is_hub)
 		return ERR_OK;
 	arena_reset(&stamper->arena);
 	rules_subject_by(&stamper->scope->view, row->key, row->rule, &subject);

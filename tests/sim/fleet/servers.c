@@ -231,7 +231,6 @@ static struct engine_config config_of(struct link_end *end)
 			 .random = host_random,
 			 .notice = host_notice},
 		.cluster = {{7, (uint8_t)end->site->index}},
-		.star = true,
 		.stampers = end->server->stampers,
 	};
 

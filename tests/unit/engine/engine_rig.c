@@ -322,7 +322,6 @@ static void init_site(struct engine_rig *rig, size_t number, bool is_hub, bool s
 			 .now_ms = host_now,
 			 .random = host_random,
 			 .notice = host_notice},
-		.star = star,
 	};
 }
 

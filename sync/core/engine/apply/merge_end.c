@@ -63,8 +63,7 @@ static enum err end_at_site(struct merge *merge, bool is_complete)
 	struct bytes deleted;
 	enum err e;
 
-	if (!merge->from_hub || merge->group != GROUP_CORE ||
-	    !ledger_is_site_of_twin(&stamper->config))
+	if (!merge->from_hub || merge->group != GROUP_CORE || stamper->config.is_hub)
 		return ERR_OK;
 	e = deleted_namespaces_get(merge->apply, &deleted);
 	for (size_t i = 0; !e && deleted.size && i < merge->written_count; i++)

@@ -224,6 +224,8 @@ static bool corrects_peer(const struct one *one)
 	return one->claimed.count && !state_equal(&one->theirs, &one->merged);
 }
 
+/* The touches of a row cannot list a deletion that arrived in a full resync.  Another machine that
+ * continues from its cursor, such as a replaced one that returns, must get the row anyway. */
 static bool is_wildcard(const struct one *one)
 {
 	const struct merge *merge = one->merge;

@@ -217,7 +217,7 @@ enum err spec_merge_decide(struct spec_merge *spec_merge, struct held_record *re
 	struct key_policy policy;
 	enum err e;
 
-	if (!merge->from_hub || !ledger_is_site_of_twin(&stamper->config))
+	if (!merge->from_hub || stamper->config.is_hub)
 		return gate_decide(merge, &passing, ret_held);
 	scope_policy(stamper->scope, passing.entry->key, &policy);
 	if (!is_workload(&policy.subject.key) || !spec_base_applies(stamper, &policy.subject))

@@ -25,7 +25,7 @@ struct holds_job {
 
 static bool is_enabled(const struct engine *engine)
 {
-	return engine->config.host.hub_decided && engine->config.ledger.twin.size;
+	return engine->config.host.hub_decided;
 }
 
 static bool is_site(const struct engine_peer *peer)

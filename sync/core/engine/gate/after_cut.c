@@ -162,7 +162,7 @@ static enum err find_holds(struct engine_peer *peer, const struct hello *hello, 
 static bool needs_backlog(const struct engine *engine)
 {
 	return engine->config.ledger.gates->on_reconnect != RECONNECT_AUTO ||
-	       ledger_is_site_of_twin(&engine->config.ledger);
+	       !engine->config.ledger.is_hub;
 }
 
 enum err after_cut_begin(struct engine_peer *peer, const struct hello *hello, uint32_t known)

@@ -300,7 +300,7 @@ enum err gate_check_node(struct merge *merge, const struct passing *passing,
 	struct object node;
 	enum err e;
 
-	if (!ledger_is_site_of_twin(&merge->engine->config.ledger) ||
+	if (merge->engine->config.ledger.is_hub ||
 	    !rules_find(merge->engine->config.ledger.rules, passing->entry->key)->may_delete_win)
 		return ERR_OK;
 	e = object_split(passing->row->kv.value, &merge->arena, &node);

@@ -89,8 +89,8 @@ struct bytes ignore_reconciled(const struct stamper *stamper, struct bytes key,
 {
 	const struct scope *scope = stamper->scope;
 
-	if (stamper->config.is_hub || !stamper->config.twin.size ||
-	    !ignore_is_reconciled(scope, key, row, visible) || !ignore_is_from_cloud(scope, state))
+	if (stamper->config.is_hub || !ignore_is_reconciled(scope, key, row, visible) ||
+	    !ignore_is_from_cloud(scope, state))
 		return bytes_of(NULL, 0);
 	return BYTES_LITERAL(IGNORE_MARK "the site's apiserver maintains this object. To manage it "
 					 "in the cloud, add a rule with its name");

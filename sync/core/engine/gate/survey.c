@@ -32,7 +32,7 @@ struct key_usage {
 
 bool survey_applies(const struct engine *engine)
 {
-	return engine->config.ledger.twin.size && rules_are_of_site(engine->config.ledger.rules);
+	return rules_are_of_site(engine->config.ledger.rules);
 }
 
 bool survey_is_reason(struct bytes why)

@@ -70,18 +70,12 @@ static void jump(struct engine *engine, int64_t revision)
 
 /* --- 1. the incarnation ----------------------------------------------------------------------- */
 
-/* What this site has forgotten, its hub may know without a row: where barriers are spared (see
- * needs_barrier()), no cursor of before is good, and states are compared once.  Nor is one anywhere
- * when rows get other names of which peers may have heard: what they know by the old ones stands in
- * rows of theirs that were read here, when the site had it. */
-static bool voids_cursors(const struct begin_job *job)
-{
-	return !job->is_first && (job->job.engine->config.star || job->heal.common < job->head);
-}
-
+/* A new incarnation compares states with each peer.  The peer may know of writes that this server
+ * has forgotten without having a row for them, because a server's own dots set no barrier at its
+ * peer (needs_barrier()). */
 static void revise(const struct begin_job *job, struct peer_record *record)
 {
-	if (voids_cursors(job))
+	if (!job->is_first)
 		memset(record->cursors, 0, sizeof(record->cursors));
 }
 
@@ -120,7 +114,7 @@ static void revise_all(const struct begin_job *job)
 
 	for (size_t i = 0; i < engine->record_count; i++)
 		revise(job, &engine->records[i]);
-	if (!voids_cursors(job))
+	if (!!job->is_first)
 		return;
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);

@@ -59,9 +59,7 @@ void horizon_close(struct engine *engine)
  * is one that the hub has created again, so it knows nothing unless the site was rolled back. */
 int64_t horizon_of_new_peer(const struct engine *engine)
 {
-	return engine->record_count > 1 && !ledger_is_site_of_twin(&engine->config.ledger)
-		       ? HORIZON_OPEN
-		       : 0;
+	return engine->record_count > 1 && engine->config.ledger.is_hub ? HORIZON_OPEN : 0;
 }
 
 void horizon_agree(struct engine *engine, const struct site *peer, int64_t common)

@@ -245,15 +245,15 @@ static int64_t read_to(const struct comparing *comparing, enum group group)
 	return to;
 }
 
-/* Where this site and its peer hear of others through each other alone, what the peer has of it and
- * can have heard neither in its log nor since this start came from a copy's. */
+/* If the peer has writes of this incarnation that it has received neither from this log nor since
+ * this start, they came from a copy of this server. */
 static bool has_from_copy(const struct comparing *comparing, int64_t common)
 {
 	struct engine *engine = comparing->engine;
 	const struct peer_record *record = peer_record_of(engine, &comparing->hello->self.site);
 	int64_t told = record ? record->horizon : HORIZON_OPEN;
 
-	for (int group = 0; engine->config.star && group < GROUPS; group++) {
+	for (int group = 0; group < GROUPS; group++) {
 		int64_t last = vector_last(&comparing->hello->vectors[group], &engine->clock.self);
 
 		if (last > common && last > told && last > read_to(comparing, (enum group)group))

@@ -10,8 +10,7 @@ enum err edit_merging_load(struct engine *engine)
 	int64_t merges = 0;
 	enum err e = record_get_number(&engine->reader, record_named(NODES_RECORD), &merges);
 
-	atomic_store(&engine->stamper->peer_merges_nodes,
-		     merges && engine->config.ledger.twin.size);
+	atomic_store(&engine->stamper->peer_merges_nodes, merges != 0);
 	return e;
 }
 
@@ -19,8 +18,6 @@ enum err edit_merging_write_hello(struct engine *engine, struct hello *hello)
 {
 	const struct ledger_config *config = &engine->config.ledger;
 
-	if (!config->twin.size)
-		return ERR_OK;
 	for (size_t i = 0; rules_row(config->rules, i); i++)
 		hello->merges_nodes |= rules_row(config->rules, i)->may_delete_win;
 	if (!config->is_hub)
@@ -43,8 +40,6 @@ enum err edit_merging_read_hello(struct engine_peer *peer, const struct hello *h
 	const struct peer_record *record = peer_record_of(engine, &hello->self.site);
 	struct job *job = NULL;
 
-	if (!engine->config.ledger.twin.size)
-		return ERR_OK;
 	if (atomic_exchange(&engine->stamper->peer_merges_nodes, hello->merges_nodes) !=
 	    hello->merges_nodes)
 		job = job_new(engine, &steps, sizeof(*job));

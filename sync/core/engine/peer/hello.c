@@ -329,15 +329,17 @@ static enum err hear_vectors(struct engine_peer *peer, const struct hello *hello
 	return e;
 }
 
-/* A new one changes what is shown. */
+/* The rules rank a value by whether a hub wrote it, so a new hub changes what is shown.  A new
+ * machine never meets a hub that was replaced before it, and learns of that hub from its peer. */
 static enum err hear_hubs(struct engine *engine, const struct hello *hello)
 {
+	size_t count = mistake(&engine->config.ledger, MISTAKE_OWN_HUBS) ? 0 : hello->cloud_count;
 	bool grew = false;
 	enum err e = ERR_OK;
 
 	if (hello->is_hub)
 		e = hubs_add(engine, &hello->self.site, &grew);
-	for (size_t i = 0; !e && i < hello->cloud_count; i++)
+	for (size_t i = 0; !e && i < count; i++)
 		e = hubs_add(engine, &hello->clouds[i], &grew);
 	if (e || !grew)
 		return e;

@@ -97,7 +97,7 @@ void site_rules_read_hello(struct engine_peer *peer, const struct hello *hello)
 	const struct ledger_config *config = &peer->engine->config.ledger;
 	struct buffer *text = &peer->local_rules.text;
 
-	if (!rules_are_of_hub(config->rules) || !config->twin.size)
+	if (!rules_are_of_hub(config->rules))
 		return;
 	buffer_fini(text);
 	*text = BUFFER_INIT(SUMMARY_BYTES_MAX);

@@ -10,15 +10,14 @@
 
 #include <stdio.h>
 
-/* The gain may contain dots of deleted keys that this site never had, so no row here mentions them.
- * A third site that learned those dots here would skip the window in which another site sends the
- * deletion, and would keep the key forever.  A barrier therefore invalidates older cursors, and
- * those peers do one full resync.  In a mesh under steady writes, one barrier causes the next until
- * the writes end.
+/* The gain may contain dots of deleted keys that this server never had, so no row here mentions
+ * them.  Another peer, such as a replaced machine that returns, may still have such a key.  It
+ * would get those dots in a window without the deletion, and would keep the key forever.  A barrier
+ * therefore invalidates older cursors, and each peer does one full resync.
  *
- * In a star, the peer's own dots need no barrier, because all sites learn them through one hub.
- * There are two exceptions.  A restored hub may have sent others what it has lost itself, and the
- * writes of a copy may concern keys of its original.  tests/sim/models/log.pml has the proof. */
+ * The peer's own dots need no barrier, because another peer can have them only from this server.
+ * There are two exceptions.  A restored hub may have sent others what it has lost itself, and a
+ * copy of the peer has the keys of its original.  tests/sim/models/log.pml checks this rule. */
 static bool needs_barrier(const struct asking *asking, const struct vector *gain)
 {
 	const struct engine *engine = asking->engine;
@@ -29,7 +28,7 @@ static bool needs_barrier(const struct asking *asking, const struct vector *gain
 	if (engine->cover.is_stale[asking->group])
 		return true;
 	for (size_t i = 0; i < gain->count; i++)
-		if (!engine->config.star || was_set_back || asking->peer->has_copy ||
+		if (was_set_back || asking->peer->has_copy ||
 		    memcmp(&gain->entries[i].actor.site, &asking->peer->actor.site, SITE_BYTES) !=
 			    0)
 			return true;

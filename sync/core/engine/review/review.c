@@ -241,7 +241,7 @@ void review_tick(struct engine *engine)
 	const struct ledger_config *config = &engine->config.ledger;
 	int64_t now_ms = engine_now(engine);
 
-	if (config->is_hub && config->twin.size && engine_is_ready(engine))
+	if (config->is_hub && engine_is_ready(engine))
 		review_twin(engine);
 	if (!engine_is_ready(engine) || engine_has_jobs(engine) || engine->asking)
 		return;
@@ -252,7 +252,7 @@ void review_tick(struct engine *engine)
 		return;
 	}
 	engine->review.has_checked_upgrade = true;
-	if (now_ms < engine->review.due_ms || !config->twin.size)
+	if (now_ms < engine->review.due_ms)
 		return;
 	engine->review.due_ms = now_ms + (config->is_hub ? HUB_INTERVAL_MS : SITE_INTERVAL_MS);
 	if (config->is_hub)
