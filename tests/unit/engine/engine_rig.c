@@ -303,7 +303,7 @@ void rig_hub_stop(struct engine_rig *rig)
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
-static void init_site(struct engine_rig *rig, size_t number, bool is_hub, bool star)
+static void init_site(struct engine_rig *rig, size_t number, bool is_hub)
 {
 	struct rig_site *site = &rig->sites[number];
 
@@ -315,6 +315,7 @@ static void init_site(struct engine_rig *rig, size_t number, bool is_hub, bool s
 			   .watermark_write = host_watermark,
 			   .disk = bytes_of_string(site->disk),
 			   .rules = rig->rules,
+			   .twin = BYTES_LITERAL("s0"),
 			   .is_hub = is_hub},
 		.host = {.context = site,
 			 .send = host_send,
@@ -351,17 +352,17 @@ void rig_copy_folder(const char *from, const char *to)
 	free(command);
 }
 
-void rig_new(struct engine_rig *rig, size_t sites, bool star)
+void rig_new(struct engine_rig *rig, size_t sites, bool has_hub)
 {
-	rig_new_in(rig, sites, star, NULL);
+	rig_new_in(rig, sites, has_hub, NULL);
 }
 
-void rig_new_in(struct engine_rig *rig, size_t sites, bool star, const char *folder)
+void rig_new_in(struct engine_rig *rig, size_t sites, bool has_hub, const char *folder)
 {
 	*rig = (struct engine_rig){.site_count = sites};
 	assert_int_equal(rules_builtin(&rig->rules), ERR_OK);
 	for (size_t i = 0; i < sites; i++) {
-		init_site(rig, i, star && i == 0, star);
+		init_site(rig, i, has_hub && i == 0);
 		rig->sites[i].is_synced = folder != NULL;
 		make_dir(rig->sites[i].dir, folder);
 		rig_start(&rig->sites[i]);
@@ -375,7 +376,7 @@ void rig_new_twin(struct engine_rig *rig, size_t sites, size_t started)
 	assert_int_equal(rules_builtin(&rig->rules), ERR_OK);
 	make_dir(rig->hub.dir, NULL);
 	for (size_t i = 0; i < 2 * sites; i++)
-		init_site(rig, i, i >= sites, true);
+		init_site(rig, i, i >= sites);
 	for (size_t i = sites; i < 2 * sites; i++) {
 		struct rig_site *site = &rig->sites[i];
 

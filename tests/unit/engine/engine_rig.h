@@ -85,9 +85,10 @@ struct engine_rig {
 	uint64_t messages;
 };
 
-void rig_new(struct engine_rig *rig, size_t sites, bool star); /* in memory */
+/* In memory.  With a hub, that is site 0, and the others are machines of its site. */
+void rig_new(struct engine_rig *rig, size_t sites, bool has_hub);
 /* On a folder's disk, with fsync. */
-void rig_new_in(struct engine_rig *rig, size_t sites, bool star, const char *folder);
+void rig_new_in(struct engine_rig *rig, size_t sites, bool has_hub, const char *folder);
 /* A hub and `sites` sites: number i is the site, i + sites what the hub has of it, below /sites/si.
  * The first `started` of them are started; rig_start() adds others while the hub runs. */
 void rig_new_twin(struct engine_rig *rig, size_t sites, size_t started);

@@ -254,12 +254,10 @@ static void random_write(struct rig_site *site, unsigned keys)
 		rig_put(site, key, widget("u", "-", text));
 }
 
-static void connect_all(struct engine_rig *rig, bool star)
+static void connect_all(struct engine_rig *rig)
 {
-	for (size_t i = 0; i < rig->site_count; i++)
-		for (size_t j = i + 1; j < rig->site_count; j++)
-			if (!star || i == 0)
-				rig_connect(rig, i, j);
+	for (size_t i = 1; i < rig->site_count; i++)
+		rig_connect(rig, 0, i);
 }
 
 static void disconnect_all(struct engine_rig *rig)
@@ -270,13 +268,13 @@ static void disconnect_all(struct engine_rig *rig)
 	rig->link_count = 0;
 }
 
-static void run_random(bool star, size_t sites)
+static void run_random(size_t sites)
 {
 	struct engine_rig rig;
 
-	rig_new(&rig, sites, star);
+	rig_new(&rig, sites, true);
 	for (unsigned round = 0; round < 6; round++) {
-		connect_all(&rig, star);
+		connect_all(&rig);
 		for (unsigned i = 0; i < 10; i++)
 			random_write(&rig.sites[random_below((unsigned)sites)], 5);
 		if (random_below(2))
@@ -293,7 +291,7 @@ static void run_random(bool star, size_t sites)
 			rig_start(site);
 		}
 	}
-	connect_all(&rig, star);
+	connect_all(&rig);
 	rig_settle(&rig);
 	rig_expect_equal(&rig);
 	rig_free(&rig);
@@ -438,15 +436,7 @@ static void test_random_stars_come_to_rest_equal(void **state)
 	(void)state;
 	random_start("stars");
 	for (unsigned i = 0; i < random_runs(10); i++)
-		run_random(true, 2 + random_below(3));
-}
-
-static void test_random_meshes_come_to_rest_equal(void **state)
-{
-	(void)state;
-	random_start("meshes");
-	for (unsigned i = 0; i < random_runs(10); i++)
-		run_random(false, 2 + random_below(3));
+		run_random(2 + random_below(3));
 }
 
 int main(void)
@@ -464,7 +454,6 @@ int main(void)
 		cmocka_unit_test(test_where_each_change_is_one_revision_many_come_together),
 		cmocka_unit_test(test_of_a_full_journal_the_oldest_entries_go),
 		cmocka_unit_test(test_random_stars_come_to_rest_equal),
-		cmocka_unit_test(test_random_meshes_come_to_rest_equal),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

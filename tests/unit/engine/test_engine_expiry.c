@@ -53,7 +53,6 @@ static void test_a_hub_deletes_only_what_the_replaced_machine_left(void **state)
 	(void)state;
 	rig_new_twin(&rig, 1, 0);
 	rules_set_role(rig.rules, RULES_ROLE_HUB);
-	hub->config.ledger.twin = BYTES_LITERAL("s0");
 	rig_start(hub);
 	rig_new_dir(site);
 	rig_start(site);

@@ -29,7 +29,6 @@ static int start(void **state)
 	(void)state;
 	rig_new_twin(&rig, 1, 0);
 	rules_set_role(rig.rules, RULES_ROLE_SITE);
-	hub->config.ledger.twin = site->config.ledger.twin = BYTES_LITERAL("s0");
 	rig_start(hub);
 	rig_new_dir(site);
 	rig_start(site);

@@ -75,12 +75,34 @@ static void test_a_label_does_not_bring_a_taint_back(void **state)
 	}
 }
 
+/* Release 0.6.0 neither sends nor reads this field. */
+static bool drop_announcement(struct rig_link *link, struct bytes bytes)
+{
+	struct buffer changed = BUFFER_INIT(MIB);
+	struct message message;
+	struct arena arena;
+	bool is_changed;
+
+	arena_init(&arena, MIB);
+	assert_int_equal(message_decode(bytes, &arena, &message), ERR_OK);
+	is_changed = message.kind == MESSAGE_HELLO && message.as.hello.merges_nodes;
+	if (is_changed) {
+		message.as.hello.merges_nodes = false;
+		assert_int_equal(message_encode(&message, &changed), ERR_OK);
+		rig_deliver(link, buffer_bytes(&changed));
+	}
+	buffer_fini(&changed);
+	message_fini(&message);
+	arena_fini(&arena);
+	return is_changed;
+}
+
 static void test_nodes_stay_update_wins_with_an_older_peer(void **state)
 {
 	(void)state;
 	transfer = BY_WINDOW;
 	start_twin("{}");
-	hub->config.ledger.twin = bytes_of(NULL, 0); /* It announces nothing. */
+	rig.spy = drop_announcement;
 	restart(HUB);
 	put_node(site, "", "", "True");
 	deliver();
