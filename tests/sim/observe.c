@@ -221,7 +221,7 @@ static void tell_seen(const struct sim_site *site, unsigned key, const struct lo
 	}
 	if (shown)
 		thing_read(world->keys[key].kind, *shown, &thing);
-	describe_row(row, false, how);
+	describe_row(row, how);
 	world_tell(world, "      %s:%lld %s %s holds %s; shows uid %u, spec %u, status %u",
 		   site_name(site), (long long)row->revision, world->keys[key].text, how, text,
 		   thing.uid, thing.spec, thing.status);

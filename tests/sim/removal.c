@@ -270,7 +270,7 @@ static void remove_site(struct world *world, unsigned circle, struct chance chan
 	link->cut = true;
 	net_break(world, circle);
 	removal_write_and_delete(hub, &chance);
-	/* The site then has objects whose deletes it has forgotten, beside those of the clean-up. */
+	/* The site then has objects whose deletes it has forgotten, besides the clean-up. */
 	if (restores) {
 		removal_restore(site, &chance);
 		world_pass(world, RESTART_MS);

@@ -54,6 +54,6 @@ void undo_note(struct sim_site *site, unsigned key)
 
 void undo_look(struct sim_site *site)
 {
-	if (site->engine->rollback == ROLLBACK_NONE)
+	if (!site->engine->rolls_back)
 		site->undoes = false;
 }

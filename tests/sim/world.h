@@ -50,10 +50,10 @@
 	X(DELETION_DUE, "deletion completed", true)                                                \
 	X(INCARNATION, "incarnation begun anew", true)                                             \
 	X(REFUSED, "peer refused", true)                                                           \
-	X(CLONE, "site cloned", true) \
-	X(HUB_CLONE, "twin cloned with its hub", false) \
-	X(ADDED, "empty machine beside the old one", false) \
-	X(SWITCHED, "machine that was away returned", false)                                                           \
+	X(CLONE, "site cloned", true)                                                              \
+	X(HUB_CLONE, "twin cloned with its hub", false)                                            \
+	X(ADDED, "empty machine beside the old one", false)                                        \
+	X(SWITCHED, "machine that was away returned", false)                                       \
 	X(CLOCK_AHEAD, "peer's clock ahead", true)                                                 \
 	X(UNDONE, "restored to undo", true)                                                        \
 	X(BARRIER, "barrier", true)                                                                \

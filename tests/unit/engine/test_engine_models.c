@@ -75,7 +75,7 @@ static void test_a_restored_site_hears_of_its_own_delete(void **state)
 
 /* --- two machines of one site ----------------------------------------------------------------- */
 
-/* Site 0 is the hub.  In each test, machine 1 deletes a key that machine 2 has and the hub lacks. */
+/* Site 0 is the hub.  Machine 1 deletes a key that machine 2 has and the hub lacks. */
 
 static bool drop_resyncs_of_the_hub(struct rig_link *link, struct bytes bytes)
 {

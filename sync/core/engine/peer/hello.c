@@ -17,7 +17,9 @@
 #include "sync/core/engine/incarnation/proofs.h"
 #include "sync/core/engine/peer/edit_merging.h"
 #include "sync/core/engine/peer/host_fields.h"
+#include "sync/core/engine/peer/known_hubs.h"
 #include "sync/core/engine/peer/site_rules.h"
+#include "sync/core/engine/peer/twin_state.h"
 #include "sync/core/engine/recovery/lost_writes.h"
 #include "sync/core/engine/resync/rollback.h"
 
@@ -245,10 +247,10 @@ static bool has_place(struct engine_peer *peer)
 	return false;
 }
 
-#define TOO_OLD(who) \
-	"the " who " runs kedge 0.5.0 or older, with which kedge " KEDGE_VERSION " does not sync. " \
-	"Install the new package on each machine of the " who ". Both keep serving their clients, " \
-	"and sync then continues without a loss"
+#define TOO_OLD(who)                                                                               \
+	"the " who " runs kedge 0.5.0 or older, with which kedge " KEDGE_VERSION                   \
+	" does not sync. Install the new package on each machine of the " who                      \
+	". Both keep serving their clients, and sync then continues without a loss"
 
 static bool is_welcome(struct engine_peer *peer, const struct hello *hello)
 {
@@ -329,29 +331,6 @@ static enum err hear_vectors(struct engine_peer *peer, const struct hello *hello
 	return e;
 }
 
-/* The rules rank a value by whether a hub wrote it, so a new hub changes what is shown.  A new
- * machine never meets a hub that was replaced before it, and learns of that hub from its peer. */
-static enum err hear_hubs(struct engine *engine, const struct hello *hello)
-{
-	size_t count = mistake(&engine->config.ledger, MISTAKE_OWN_HUBS) ? 0 : hello->cloud_count;
-	bool grew = false;
-	enum err e = ERR_OK;
-
-	if (hello->is_hub)
-		e = hubs_add(engine, &hello->self.site, &grew);
-	for (size_t i = 0; !e && i < count; i++)
-		e = hubs_add(engine, &hello->clouds[i], &grew);
-	if (e || !grew)
-		return e;
-	list_for_each (node, &engine->peers) {
-		struct engine_peer *peer = container_of(node, struct engine_peer, node);
-
-		if (peer->is_known)
-			hello_introduce(peer); /* it may not know the hub yet */
-	}
-	return show_all(engine);
-}
-
 /* --- answers ---------------------------------------------------------------------------------- */
 
 static void start_pulls(struct engine_peer *peer)
@@ -367,25 +346,6 @@ static void start_pulls(struct engine_peer *peer)
 		pull->wanted = !pull->on;
 		vector_fini(&pull->told);
 	}
-}
-
-/* A twin that merges windows in parts has those writes in its log in another order than they were
- * made (parts.h).  A window from that log could give another machine a write without an earlier
- * one, so a machine that lacks such writes gets them in a full resync. */
-static bool lacks_parts(const struct engine *engine, const struct hello *hello, enum group group)
-{
-	const struct vector *ours = &engine->clock.groups[group].now;
-
-	if (!engine->config.one_change || engine->record_count < 2)
-		return false;
-	for (size_t i = 0; i < ours->count; i++) {
-		const struct actor *actor = &ours->entries[i].actor;
-
-		if (actor_compare(actor, &engine->clock.self) &&
-		    vector_last(ours, actor) > vector_last(&hello->vectors[group], actor))
-			return true;
-	}
-	return false;
 }
 
 static void answer_came(struct engine_peer *peer, const struct hello *hello)
@@ -405,7 +365,7 @@ static void answer_came(struct engine_peer *peer, const struct hello *hello)
 	for (int group = 0; group < GROUPS; group++) {
 		int64_t cursor = hello->cursors[group];
 
-		if (cursor > end || lacks_parts(engine, hello, group))
+		if (cursor > end || twin_state_needs_resync(engine, group, &hello->vectors[group]))
 			cursor = 0;
 		push_start(peer, group, cursor);
 	}
@@ -463,7 +423,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	if (!e)
 		e = is_new ? after_cut_begin(peer, hello, known) : after_cut_update(peer, hello);
 	if (!e)
-		e = hear_hubs(engine, hello);
+		e = known_hubs_read_hello(engine, hello);
 	if (e) {
 		engine_die(engine, e);
 		return;

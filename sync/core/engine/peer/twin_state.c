@@ -79,3 +79,20 @@ enum twin_state twin_state_of(const struct engine *engine)
 			return TWIN_WHOLE;
 	return TWIN_NEVER_SYNCED;
 }
+
+bool twin_state_needs_resync(const struct engine *engine, enum group group,
+			     const struct vector *theirs)
+{
+	const struct vector *ours = &engine->clock.groups[group].now;
+
+	if (!engine->config.one_change || engine->record_count < 2)
+		return false;
+	for (size_t i = 0; i < ours->count; i++) {
+		const struct actor *actor = &ours->entries[i].actor;
+
+		if (actor_compare(actor, &engine->clock.self) &&
+		    vector_last(ours, actor) > vector_last(theirs, actor))
+			return true;
+	}
+	return false;
+}

@@ -18,5 +18,10 @@ enum twin_state {
 };
 
 enum twin_state twin_state_of(const struct engine *engine);
+/* Whether a machine that connects with this vector must get a full resync instead of windows.  The
+ * parts of another machine's windows are in the log in another order than their writes were made
+ * (parts.h), so a window from that log could bring a write without an earlier one. */
+bool twin_state_needs_resync(const struct engine *engine, enum group group,
+			     const struct vector *theirs);
 
 #endif
