@@ -17,7 +17,9 @@
 #include "sync/core/engine/incarnation/proofs.h"
 #include "sync/core/engine/peer/edit_merging.h"
 #include "sync/core/engine/peer/host_fields.h"
+#include "sync/core/engine/peer/known_hubs.h"
 #include "sync/core/engine/peer/site_rules.h"
+#include "sync/core/engine/peer/twin_state.h"
 #include "sync/core/engine/recovery/lost_writes.h"
 #include "sync/core/engine/resync/rollback.h"
 
@@ -245,10 +247,10 @@ static bool has_place(struct engine_peer *peer)
 	return false;
 }
 
-#define TOO_OLD(who) \
-	"the " who " runs kedge 0.5.0 or older, with which kedge " KEDGE_VERSION " does not sync. " \
-	"Install the new package on each machine of the " who ". Both keep serving their clients, " \
-	"and sync then continues without a loss"
+#define TOO_OLD(who)                                                                               \
+	"the " who " runs kedge 0.5.0 or older, with which kedge " KEDGE_VERSION                   \
+	" does not sync. Install the new package on each machine of the " who                      \
+	". Both keep serving their clients, and sync then continues without a loss"
 
 static bool is_welcome(struct engine_peer *peer, const struct hello *hello)
 {
@@ -329,27 +331,6 @@ static enum err hear_vectors(struct engine_peer *peer, const struct hello *hello
 	return e;
 }
 
-/* A new one changes what is shown. */
-static enum err hear_hubs(struct engine *engine, const struct hello *hello)
-{
-	bool grew = false;
-	enum err e = ERR_OK;
-
-	if (hello->is_hub)
-		e = hubs_add(engine, &hello->self.site, &grew);
-	for (size_t i = 0; !e && i < hello->cloud_count; i++)
-		e = hubs_add(engine, &hello->clouds[i], &grew);
-	if (e || !grew)
-		return e;
-	list_for_each (node, &engine->peers) {
-		struct engine_peer *peer = container_of(node, struct engine_peer, node);
-
-		if (peer->is_known)
-			hello_introduce(peer); /* it may not know the hub yet */
-	}
-	return show_all(engine);
-}
-
 /* --- answers ---------------------------------------------------------------------------------- */
 
 static void start_pulls(struct engine_peer *peer)
@@ -384,7 +365,9 @@ static void answer_came(struct engine_peer *peer, const struct hello *hello)
 	for (int group = 0; group < GROUPS; group++) {
 		int64_t cursor = hello->cursors[group];
 
-		push_start(peer, group, cursor > end ? 0 : cursor);
+		if (cursor > end || twin_state_needs_resync(engine, group, &hello->vectors[group]))
+			cursor = 0;
+		push_start(peer, group, cursor);
 	}
 	engine_notice(engine, NOTICE_PEER_READY, peer, bytes_of(NULL, 0), "");
 }
@@ -440,7 +423,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	if (!e)
 		e = is_new ? after_cut_begin(peer, hello, known) : after_cut_update(peer, hello);
 	if (!e)
-		e = hear_hubs(engine, hello);
+		e = known_hubs_read_hello(engine, hello);
 	if (e) {
 		engine_die(engine, e);
 		return;
