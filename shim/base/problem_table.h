@@ -20,8 +20,8 @@ enum severity {
 #define SEE_PAIR_STATUS "Run `kedge pair status` on both members."
 #define SEE_DOCTOR "Run `kedge doctor` on that machine."
 #define SHARED_SITE_REMEDY \
-	"At the hub, run `kedge site remove NAME` and then `kedge site add NAME`. At the site, pass " \
-	"the new token to `kedge join --replace -`. The site keeps its data, and gets a twin."
+	"At the hub, run `kedge site remove NAME` and then `kedge site add NAME`. At the site, " \
+	"pass the new token to `kedge join --replace -`. The site keeps its data, and gets a twin."
 
 /* X(identifier, name, usual severity, default remedy) */
 #define PROBLEM_TABLE(X) \

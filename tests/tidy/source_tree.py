@@ -12,7 +12,7 @@ PRODUCT = "api", "shim", "sync", "deploy/machine"
 
 def pictured(page):
     directories, parents = set(), []
-    for indent, name in re.findall(r"^( *)([a-z/]+)/  +\S", page, re.MULTILINE):
+    for indent, name in re.findall(r"^( *)([a-z_/]+)/  +\S", page, re.MULTILINE):
         parents[len(indent) // INDENT:] = [name]
         directories.add("/".join(parents))
     return directories

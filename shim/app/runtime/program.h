@@ -114,9 +114,9 @@ struct program {
 	atomic_bool recovers;	/* see lost_site.h */
 	atomic_int fault;	/* enum err of the fault that stopped the store */
 	char problem[PROBLEM_BYTES];
-	const char *damaged_sync_file; /* NULL: sync is not stopped (sync_stop.h) */
-	bool is_shared_site; /* That file is intact, but has the removed profile shared. */
-	char sync_damage[PROBLEM_BYTES];	/* its description, as of the start */
+	const char *damaged_sync_file;	 /* NULL: sync is not stopped (sync_stop.h) */
+	const char *shared_remedy;	 /* set if that file has the removed profile shared */
+	char sync_damage[PROBLEM_BYTES]; /* its description, as of the start */
 	enum missing_identity missing_identity; /* as of the start */
 	struct log_hold *unsent_rows;		/* exists while sync is stopped */
 };

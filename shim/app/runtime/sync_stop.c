@@ -4,37 +4,75 @@
 #include "shim/app/runtime/program.h"
 #include "shim/app/runtime/stop_signals.h"
 #include "shim/base/log.h"
+#include "shim/base/problem_table.h"
+#include "shim/base/small_file.h"
 #include "sync/core/engine/engine.h"
 #include "sync/core/limits.h"
+#include "sync/core/rules/warnings.h"
 #include "sync/enrol/identity_damage.h"
 #include "sync/enrol/join.h"
 #include "sync/host/pair_role.h"
 
+#include <fcntl.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
-bool sync_stop_is_shared_site(const struct config *config)
+#define RULES_REMEDY \
+	"Review the rules in that file, and write `profile: twin`. kedge then restarts and " \
+	"resumes sync by itself."
+
+/* --- the removed profile shared --------------------------------------------------------------- */
+
+/* Only sync itself may read a pipe, and it reports a file that cannot be loaded. */
+static bool has_shared_rules(const char *path)
 {
-	struct enrol_identity identity = {.is_shared = false};
-	char problem[ENROL_PROBLEM_BYTES];
-	struct enrol_self *self = NULL;
+	struct buffer text = BUFFER_INIT(RULES_FILE_BYTES_MAX);
+	char problem[RULES_PROBLEM_BYTES];
+	struct rules *rules = NULL;
+	struct stat status;
+	bool has = !stat(path, &status) && S_ISREG(status.st_mode) &&
+		   !small_file_take(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), &text) &&
+		   !rules_parse(buffer_bytes(&text), &rules, problem) &&
+		   rules_are_for_shared(rules);
 
-	if (!enrol_self_open(config->data_dir, &self, problem) && self)
-		enrol_self_identity(self, &identity);
-	enrol_self_close(self);
-	return identity.is_shared;
+	rules_free(rules);
+	buffer_fini(&text);
+	return has;
 }
 
-const char *sync_stop_cause(const struct config *config, char problem[PROBLEM_BYTES])
+static struct sync_stop find_shared(const struct config *config, char problem[PROBLEM_BYTES])
+{
+	struct enrol_identity identity;
+	char why[ENROL_PROBLEM_BYTES];
+	struct enrol_self *self = NULL;
+
+	if (enrol_self_open(config->data_dir, &self, why) || !self)
+		return (struct sync_stop){0};
+	enrol_self_identity(self, &identity);
+	enrol_self_close(self);
+	if (identity.is_shared) {
+		snprintf(problem, PROBLEM_BYTES,
+			 "this site has the profile shared, which was removed");
+		return (struct sync_stop){"site.pem", SHARED_SITE_REMEDY};
+	}
+	if (!has_shared_rules(config->sync_rules))
+		return (struct sync_stop){0};
+	snprintf(problem, PROBLEM_BYTES,
+		 "the rule file %.300s has the profile shared, which was removed",
+		 config->sync_rules);
+	return (struct sync_stop){"sync-rules", RULES_REMEDY};
+}
+
+/* --- the stop --------------------------------------------------------------------------------- */
+
+struct sync_stop sync_stop_cause(const struct config *config, char problem[PROBLEM_BYTES])
 {
 	const char *damaged;
 
 	if (config->sync_etcd[0])
-		return NULL;
+		return (struct sync_stop){0};
 	damaged = identity_damage_find(config->data_dir, problem);
-	if (damaged || !sync_stop_is_shared_site(config))
-		return damaged;
-	snprintf(problem, PROBLEM_BYTES, "this site has the profile shared, which was removed");
-	return "site.pem";
+	return damaged ? (struct sync_stop){.file = damaged} : find_shared(config, problem);
 }
 
 /* Keeps the log as an engine does for an absent peer, and within the same limits.  If the database
@@ -57,8 +95,8 @@ enum err sync_stop_begin(struct program *program)
 	if (e)
 		return e;
 	hold_log(program);
-	log_error(program->is_shared_site ? "sync is stopped until this site joins again"
-					  : "sync is stopped because a file is damaged",
+	log_error(program->shared_remedy ? "sync is stopped because a profile was removed"
+					 : "sync is stopped because a file is damaged",
 		  LOG_STRING("error", program->sync_damage));
 	return program->pair ? pair_duty_forget_watermarks(program->config.data_dir) : ERR_OK;
 }
@@ -73,7 +111,7 @@ void sync_stop_check(void *context)
 	if (!program->damaged_sync_file)
 		return;
 	hold_log(program);
-	name = sync_stop_cause(&program->config, problem);
+	name = sync_stop_cause(&program->config, problem).file;
 	if (name && !strcmp(name, program->damaged_sync_file))
 		return;
 	atomic_store(&program->hands_over, true);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sync_stop.h - a server whose sync identity is damaged serves its clients without sync.  So does
- * a site that joined with the profile shared, which releases up to 0.7.0 had.
+ * a site whose identity or rule file has the profile shared, which releases up to 0.7.0 had.
  *
  * The rows that it writes have no sync metadata.  They replicate later, like rows from before a
  * site joined its hub (sync/core/engine/attach.c).  The server restarts when the file is valid
@@ -15,10 +15,14 @@
 
 struct program;
 
-/* The name of the file in DATA_DIR/sync because of which a server would start without sync, or
- * NULL.  A hub on etcd has nothing else to serve, so it refuses to start instead. */
-const char *sync_stop_cause(const struct config *config, char problem[PROBLEM_BYTES]);
-bool sync_stop_is_shared_site(const struct config *config);
+struct sync_stop {
+	const char *file;	   /* a name in DATA_DIR/sync, or "sync-rules"; NULL: sync runs */
+	const char *shared_remedy; /* NULL: the file is damaged */
+};
+
+/* Finds why a server would start without sync.  A hub on etcd has nothing else to serve, so it
+ * refuses to start instead. */
+struct sync_stop sync_stop_cause(const struct config *config, char problem[PROBLEM_BYTES]);
 /* Call it when the store is open, and before clients can write. */
 enum err sync_stop_begin(struct program *program);
 void sync_stop_check(void *context);

@@ -179,7 +179,7 @@ static void check_sync(const struct preflight *preflight)
 	struct sync_daemon *daemon = NULL;
 	struct divergence_merge *merge = NULL;
 
-	if (sync_stop_cause(config, problem)) { /* the server starts without sync */
+	if (sync_stop_cause(config, problem).file) { /* the server starts without sync */
 		config_report(config, CONFIG_data_dir, FINDING_WARNING, problem,
 			      preflight->findings);
 		return;

@@ -116,11 +116,12 @@ static bool open_sync(struct program *program)
 static bool open_sync_unless_damaged(struct program *program)
 {
 	bool is_open = hosting_open(program);
+	const struct sync_stop stop = sync_stop_cause(&program->config, program->sync_damage);
 
-	program->damaged_sync_file = sync_stop_cause(&program->config, program->sync_damage);
+	program->damaged_sync_file = stop.file;
+	program->shared_remedy = stop.shared_remedy;
 	if (!program->damaged_sync_file)
 		return is_open && open_sync(program);
-	program->is_shared_site = sync_stop_is_shared_site(&program->config);
 	program->problem[0] = 0;
 	return true;
 }

@@ -124,8 +124,9 @@ static void add_files(const struct program *program, const struct self_report *r
 {
 	const char *stopped_by = program->damaged_sync_file, *rescue = problems->rescue;
 
-	if (program->is_shared_site)
-		problems_report(problems, problem_of(PROBLEM_SYNC_UNSUPPORTED, SHARED_SITE_REMEDY),
+	if (program->shared_remedy)
+		problems_report(problems,
+				problem_of(PROBLEM_SYNC_UNSUPPORTED, program->shared_remedy),
 				"Sync is stopped: %s.", program->sync_damage);
 	else if (stopped_by)
 		problems_report(problems,

@@ -40,6 +40,7 @@ static bool ignore_shared_file(struct reader *reader, yaml_node_t *root, yaml_no
 	file_doubt(reader, profile,
 		   "the rule file has no effect, because the profile shared was removed; review "
 		   "its rules, and write `profile: twin`");
+	reader->rules->is_for_shared = true;
 	rules_sort(reader->rules);
 	return file_review(reader, NULL) || file_fail_build(reader, root, NULL);
 }

@@ -34,6 +34,7 @@ enum site_setting { SITE_SETTING_DEFAULT, SITE_SETTING_OFF, SITE_SETTING_ON };
 struct rules {
 	struct arena arena;
 	bool is_from_file;
+	bool is_for_shared;
 	struct bytes registry;
 	struct rule *rows; /* in the order in which they are looked at */
 	size_t row_count;

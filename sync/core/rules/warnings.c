@@ -139,3 +139,8 @@ bool rules_are_from_file(const struct rules *rules)
 {
 	return rules->is_from_file;
 }
+
+bool rules_are_for_shared(const struct rules *rules)
+{
+	return rules->is_for_shared;
+}

@@ -21,5 +21,8 @@ typedef void rules_warning_fn(void *context, const char *text);
 void rules_warn(const struct rules *rules, const struct known_sites *sites, rules_warning_fn *fn,
 		void *context);
 bool rules_are_from_file(const struct rules *rules);
+/* Whether the file was ignored because it has `profile: shared`.  A site must not sync then,
+ * because it would send objects that the file keeps local. */
+bool rules_are_for_shared(const struct rules *rules);
 
 #endif

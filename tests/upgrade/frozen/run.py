@@ -372,8 +372,10 @@ def shared(place, release, name):
             check_keys(data, server, data.served[side])
             server.must("check")
     data.stop()
+    site, hub, rules = data.site, data.hub, place.directory / "rules.yaml"
+    rules.write_text("profile: shared\n")
+    site.flags = ["--sync-rules", rules]
     data.start(linked=True)
-    site, hub = data.site, data.hub
     for server in site, hub:
         wait(f"{data.who(server)} says how to join again",
              lambda: any("kedge site add" in problem["do"] for problem in unsupported(data, server)))
@@ -385,6 +387,10 @@ def shared(place, release, name):
     hub.must("site", "remove", "shop")
     token = json.loads(hub.must("site", "add", "shop", "--output", "json"))["token"]
     site.must("join", "--replace", token)
+    wait("the rule file stops sync",
+         lambda: any("profile: twin" in problem["do"] for problem in unsupported(data, site)))
+    require("the twin is empty", not rows(read(hub, TWIN + PREFIX)))
+    rules.write_text("profile: twin\n")
     wait("the twin has the site's keys", lambda: data_of(read(hub, TWIN + PREFIX), TWIN + PREFIX) == at_site)
     require_equal("the site keeps its keys", data_of(read(site, PREFIX), PREFIX), at_site)
     require_equal("the hub keeps its keys", data_of(read(hub, PREFIX), PREFIX), at_hub)

@@ -248,9 +248,9 @@ static bool has_place(struct engine_peer *peer)
 }
 
 #define TOO_OLD(who)                                                                               \
-	"the " who " runs kedge 0.5.0 or older, with which kedge " KEDGE_VERSION                   \
-	" does not sync. Install the new package on each machine of the " who                      \
-	". Both keep serving their clients, and sync then continues without a loss"
+	"the " who " runs kedge 0.5.0 or older, which kedge " KEDGE_VERSION " does not support. " \
+	"Install the new package on each machine of the " who ". Both keep serving their " \
+	"clients, and sync then continues without a loss"
 
 static bool is_welcome(struct engine_peer *peer, const struct hello *hello)
 {
