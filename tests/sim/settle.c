@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/settle.h"
 
+#include "sync/core/engine/decision/held_sets.h"
 #include "sync/core/engine/internal.h"
 #include "sync/core/engine/peer/twin_state.h"
 #include "tests/sim/clients.h"
@@ -25,6 +26,22 @@ static bool is_link_silent(const struct link *link)
 	return link->is_barred || (link->up && !link->under_way);
 }
 
+/* A site pauses between its reports of held changes, so the last one can follow the last window. */
+static bool owes_held_report(struct engine_peer *peer)
+{
+	struct held_report report = {.count = 0};
+	struct arena arena;
+	bool owes;
+
+	if (!peer || !peer->is_hub)
+		return false;
+	arena_init(&arena, MIB);
+	owes = held_sets_report(peer->engine, &arena, &report) ||
+	       held_report_digest(&report) != peer->held_sent;
+	arena_fini(&arena);
+	return owes;
+}
+
 static bool is_silent(const struct world *world)
 {
 	for (unsigned i = 0; i < world->link_count; i++)
@@ -36,6 +53,9 @@ static bool is_silent(const struct world *world)
 		if (!site_is_ready(site) || site->waiting_count || !engine_is_silent(site->engine))
 			return false;
 	}
+	for (unsigned i = 0; i < 2 * world->link_count; i++)
+		if (owes_held_report(world->links[i / 2].peers[i % 2]))
+			return false;
 	return true;
 }
 
