@@ -59,7 +59,7 @@ soak: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) all test-programs
 	@tests/run.sh soak
 
-# Runs the simulator: make sim SEED=1 RUNS=1000 TOPOLOGY=star; docs/internals/simulator.md.
+# Runs the simulator: make sim SEED=1 RUNS=1000 TOPOLOGY=machines; docs/internals/simulator.md.
 .PHONY: sim
 sim: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) $(SIM)

@@ -468,7 +468,6 @@ static void open_site(struct member *member, const char *scratch, const char *da
 		.cluster = listed->cluster,
 		.rules = rules,
 		.gates = rules_gates(rules, bytes_of_string("")),
-		.is_twin = true,
 		.space = bytes_of_string(member->space),
 		.records = bytes_of_string(member->records),
 		.compare_every_ms = INT64_C(86400000),

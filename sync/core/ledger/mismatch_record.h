@@ -30,12 +30,7 @@ static inline enum mismatch_kind mismatch_of(const struct held_record *held)
 		       : MISMATCH_NONE;
 }
 
-/* The next two require the record of a mismatch. */
-static inline bool mismatch_is_with(const struct held_record *held, const struct site *peer)
-{
-	return !memcmp(held->view.data + 1, peer->bytes, SITE_BYTES);
-}
-
+/* Requires the record of a mismatch. */
 static inline struct shown mismatch_peer_version(const struct held_record *held)
 {
 	return (struct shown){.present = mismatch_of(held) != MISMATCH_ONLY_HERE,

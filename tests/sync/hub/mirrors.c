@@ -55,7 +55,6 @@ static void open_site(struct loop_task *task)
 		.cluster = {.bytes = "one cluster"},
 		.rules = rules,
 		.is_hub = true,
-		.is_twin = true,
 		.space = BYTES_LITERAL("/sites/" SITE),
 		.records = BYTES_LITERAL(SITE "/"),
 		.mirror = taken,

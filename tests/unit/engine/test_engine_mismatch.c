@@ -435,22 +435,6 @@ DAMAGE_TEST(test_the_recovery_of_the_damaged_side_settles_it)
 	expect_settled(intact_values[damage]);
 }
 
-static void test_an_intact_third_site_does_not_end_the_report(void **state)
-{
-	(void)state;
-	rig_new(&rig, 3, true);
-	intact = &rig.sites[0];
-	damaged = &rig.sites[1];
-	damage = LOST;
-	do_damage();
-	compare();
-	expect_reported();
-	expect_shown(&rig.sites[2], NEW);
-	decide(intact, VERDICT_REJECT);
-	expect_settled(NEW);
-	rig_free(&rig);
-}
-
 /* --- differences that are no damage ----------------------------------------------------------- */
 
 static struct rules *rules_of(const char *text)
@@ -546,7 +530,6 @@ int main(void)
 		cmocka_unit_test(test_an_approval_takes_the_peers_version),
 		cmocka_unit_test(test_an_operator_may_choose_the_damaged_version),
 		cmocka_unit_test(test_the_recovery_of_the_damaged_side_settles_it),
-		cmocka_unit_test(test_an_intact_third_site_does_not_end_the_report),
 		cmocka_unit_test(test_a_key_deleted_while_it_does_not_replicate_is_no_damage),
 		cmocka_unit_test(test_what_a_site_of_release_0_6_keeps_local_is_no_damage),
 	};

@@ -383,7 +383,7 @@ static void test_a_half_written_reveal_is_repeated_slowly(void **state)
 {
 	(void)state;
 	begin(false, 1, KEYS);
-	receiver->takes_back = KEYS + KEYS / 2;
+	receiver->takes_back = 2 * KEYS - 2; /* after all pages, and before the last commit */
 	connect_for(SIZE_MAX);
 	receiver->notices[NOTICE_REVEAL_FAILED] = 0;
 	receiver->refused = UINT32_MAX;

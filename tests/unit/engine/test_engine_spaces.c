@@ -92,7 +92,7 @@ static void test_each_key_finds_its_own_stamper(void **state)
 			snprintf(key, sizeof(key), "%s/registry/pods/x", names[i]);
 			assert_int_equal(hook.in_scope(hook.context, bytes_of_string(key)) != NULL,
 					 i < left);
-			snprintf(key, sizeof(key), "%s/registry/leases/x", names[i]);
+			snprintf(key, sizeof(key), "%s/other/x", names[i]);
 			assert_null(hook.in_scope(hook.context, bytes_of_string(key)));
 		}
 		for (size_t i = 0; i < 5; i++)

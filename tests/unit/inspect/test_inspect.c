@@ -77,18 +77,18 @@ static void test_what_nobody_has_to_decide_is_quiet(void **state)
 {
 	(void)state;
 	begin();
-	rig_put(&rig.sites[HUB], WEB, deployment(1, 1, "app:1", "web"));
+	rig_put(&rig.sites[HUB], "/registry/configmaps/shop/app", config_map("u", "red", "1"));
 	meet();
 	part();
-	rig_put(&rig.sites[HUB], WEB, deployment(2, 1, "app:2", "web"));
-	rig_put(&rig.sites[BERLIN], WEB, deployment(2, 1, "app:2", "web"));
+	rig_put(&rig.sites[HUB], "/registry/configmaps/shop/app", config_map("u", "blue", "1"));
+	rig_put(&rig.sites[BERLIN], "/registry/configmaps/shop/app", config_map("u", "blue", "1"));
 	meet();
 	expect_counts(BERLIN, 0, 1, 0);
 	ask(BERLIN, "conflicts list");
 	assert_string_equal(answer, "no conflicts\n");
 	ask(BERLIN, "conflicts list --all");
-	says_row("no decision needed deployments/shop/web metadata.generation, spec");
-	ask(BERLIN, "conflicts show deployments/shop/web");
+	says_row("no decision needed configmaps/shop/app data[color]");
+	ask(BERLIN, "conflicts show configmaps/shop/app");
 	says_row("state: no conflict");
 	end();
 }

@@ -239,7 +239,7 @@ static void test_hold_if_counts_each_deletion_once(void **state)
 	put_many(CLAIMS, 0, 3, DELETING);
 	deliver();
 	expect_held(3);
-	ask(BERLIN, "pending list -o json");
+	ask(BERLIN, "pending list --output json");
 	says("deletes it");
 	decide("pending approve --all");
 	for (unsigned i = 0; i < 3; i++)
@@ -428,10 +428,10 @@ static void test_an_approval_waits_for_the_approval_of_its_prerequisites(void **
 	put_database();
 	deliver();
 	decide("pending approve " VOLUME);
-	decide("pending approve " CLAIM " -o json");
+	decide("pending approve " CLAIM " --output json");
 	says("\"dependent\"");
 	expect_held(3);
-	decide("pending approve " SET " -o json");
+	decide("pending approve " SET " --output json");
 	says_not("\"dependent\"");
 	finish();
 }

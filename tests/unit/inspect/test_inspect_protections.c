@@ -113,7 +113,7 @@ static void test_an_owner_stays_if_the_move_of_its_claim_loses(void **state)
 		}
 		rig_delete(hub, APP);
 		deliver();
-		ask(BERLIN, "pending list -o json");
+		ask(BERLIN, "pending list --output json");
 		says("which lost a conflict");
 		expect_deletion_to_follow(APP,
 					  variant % 2 ? "conflicts resolve " CLAIM " --take hub"
@@ -205,12 +205,12 @@ static void test_a_claim_does_not_get_an_owner_that_lost_to_a_namesake(void **st
 		put(WEB, OWNER("remote"));
 		deliver();
 		expect_held(2);
-		ask(BERLIN, "pending list -o json");
+		ask(BERLIN, "pending list --output json");
 		says("lost to another object");
 		put(CLAIM, OWNER("local"));
 		deliver();
 		assert_true(is_intact(site, CLAIM));
-		decide("conflicts resolve " APP " --take berlin -o json");
+		decide("conflicts resolve " APP " --take berlin --output json");
 		says_not("deletes");
 		assert_null(strstr(rig_get(site, SECRET), "ownerReferences"));
 		finish();
@@ -226,9 +226,9 @@ static void test_taking_a_namesake_warns_of_the_deletion(void **state)
 	put(CLAIM, OWNER("remote"));
 	put_volume("", "Delete");
 	deliver();
-	ask(BERLIN, "pending list -o json");
+	ask(BERLIN, "pending list --output json");
 	says("lost to another object");
-	decide("conflicts resolve " APP " --take hub --dry-run -o json");
+	decide("conflicts resolve " APP " --take hub --dry-run --output json");
 	says("deletes the effective object");
 	decide("conflicts resolve " APP " --take hub");
 	assert_true(is_intact(site, CLAIM));
@@ -271,7 +271,7 @@ static void test_a_rejection_reports_the_rejections_that_follow(void **state)
 	put(SECRET, "");
 	rig_delete(hub, APP);
 	deliver();
-	decide("pending reject " SECRET " -o json");
+	decide("pending reject " SECRET " --output json");
 	says("rejected automatically");
 	finish();
 }

@@ -90,7 +90,7 @@ static void test_a_restored_site_holds_a_volume_whose_retention_has_lost(void **
 		restore(BERLIN, false);
 		decide("pending approve --all");
 		assert_null(rig_get(site, VOLUME));
-		ask(BERLIN, "pending list -o json");
+		ask(BERLIN, "pending list --output json");
 		says("with the losing version");
 		ask(variant % 2 ? HUB : BERLIN, "conflicts resolve " VOLUME " --take hub");
 		settle();
@@ -163,7 +163,7 @@ static void test_a_former_owner_returns_only_with_an_approval(void **state)
 		set_gates(BERLIN, "{}");
 		restore(HUB, true);
 		assert_true(is_intact(site, WIDGET) && is_intact(site, SECRET));
-		decide("pending approve --all -o json");
+		decide("pending approve --all --output json");
 		says("Restart kube-controller-manager");
 		assert_true(!is_intact(site, APP) && is_intact(site, WEB));
 		assert_non_null(strstr(rig_get(site, CLAIM), OWNER("web")));
@@ -215,7 +215,7 @@ static void test_a_rejection_at_the_hub_restores_what_the_object_needs(void **st
 		for (size_t j = 0; j < 5; j++)
 			rig_delete(site, keys[j]);
 		deliver();
-		snprintf(command, sizeof(command), "pending reject %s -o json", keys[i]);
+		snprintf(command, sizeof(command), "pending reject %s --output json", keys[i]);
 		ask(HUB, command);
 		says("includes the changes");
 		deliver();
@@ -259,7 +259,7 @@ static void test_the_hub_takes_retain_back_only_together_with_the_deletion(void 
 		rig_delete(site, CLAIM);
 		rig_connect(&rig, HUB, BERLIN);
 		settle();
-		ask(HUB, "pending reject " VOLUME " -o json");
+		ask(HUB, "pending reject " VOLUME " --output json");
 		says(accepts_deletion ? "the site would delete" : "includes the changes");
 		while (rig_step(&rig))
 			assert_true(is_intact(site, CLAIM) ||
@@ -281,7 +281,7 @@ static void test_the_hub_warns_of_a_rejection_that_cannot_last(void **state)
 		rig_delete(site, CLAIM);
 		rig_delete(hub, variant ? SHOP : APP);
 		deliver();
-		ask(HUB, "pending reject " CLAIM " -o json");
+		ask(HUB, "pending reject " CLAIM " --output json");
 		says("may delete the object again");
 		end();
 	}

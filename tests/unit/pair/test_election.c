@@ -442,6 +442,7 @@ static void so_does_a_member_with_data_to_save(void **state)
 	assert_true(election.facts.behind && election.facts.unfenced && !election.facts.fork);
 	election_connected(&election, 2);
 	election_received(&election, &peer_state);
+	election_compared(&election, &(struct lineage_comparison){.is_known = true});
 	while (election_step(&election, &action))
 		;
 	assert_int_equal(election.role, PAIR_WAITING);
@@ -499,6 +500,10 @@ static struct election election_with_foreign_rows(enum pair_role role, int64_t h
 	election_init(&election, 0, &facts, 10);
 	election_connected(&election, 1);
 	election_received(&election, &peer_state);
+	election_compared(&election, &(struct lineage_comparison){.is_known = true,
+								  .own = role == PAIR_DEGRADED
+										 ? SURPLUS_DATA
+										 : SURPLUS_NONE});
 	while (election_step(&election, &action))
 		;
 	return election;
@@ -513,6 +518,7 @@ static void foreign_writes_are_saved(void **state)
 	assert_int_equal(election.role, PAIR_WAITING);
 	assert_true(election.facts.diverged && !election.facts.fork && !election.facts.in_sync);
 	election_surplus_secured(&election);
+	election.comparison.own = SURPLUS_NONE; /* The saved data no longer counts. */
 	election.other.heard = election.number;
 	while (election_step(&election, &action))
 		election.other.heard = election.number;
@@ -534,9 +540,11 @@ static void the_member_that_is_behind_yields(void **state)
 	(void)state;
 	election_connected(&election, 2);
 	election_received(&election, &peer_state);
+	election_compared(&election, &(struct lineage_comparison){.is_known = true});
 	assert_true(election_yields(&election)); /* even as the first member */
 	peer_state.behind = true;
 	election_received(&election, &peer_state);
+	election_compared(&election, &(struct lineage_comparison){.is_known = true});
 	assert_false(election_yields(&election));
 }
 

@@ -167,6 +167,9 @@ static void decide(struct world *world, int i)
 	struct node *member = &world->member[i];
 
 	while (!member->busy && election_step(&member->election, &member->action)) {
+		/* No database is lost here, so the recovery from such a loss must not be needed. */
+		if (member->action.what && strstr(member->action.what, "neither member can prove"))
+			world->wrong = "P6: no member knows that it has every acknowledged write";
 		if (member->action.write) {
 			member->disk = member->election.facts;
 			member->busy = true;
@@ -500,6 +503,8 @@ static bool conductor_acts(struct world *world, int i, enum action action)
 		if (!member->word_count || member->newly)
 			return false;
 		election_received(&member->election, &member->words[0]);
+		election_compared(&member->election,
+				  &(struct lineage_comparison){.is_known = true});
 		memmove(member->words, member->words + 1,
 			sizeof(*member->words) * --member->word_count);
 		return true;

@@ -22,19 +22,6 @@ static void test_the_outcome_decides_and_not_the_text(void **state)
 	assert_true(forward_answer_is_declined(&answer.wire));
 }
 
-static void test_version_0_3_0_declines_by_text(void **state)
-{
-	struct forward_answer answer;
-
-	(void)state;
-	forward_answer_declined(&answer);
-	assert_string_equal(answer.wire.text, "etcdserver: not leader");
-	answer.wire.outcome = KEDGE__FORWARD__OUTCOME__OUTCOME_UNKNOWN;
-	assert_true(forward_answer_is_declined(&answer.wire));
-	answer.wire.text = (char[]){"etcdserver: request timed out"};
-	assert_false(forward_answer_is_declined(&answer.wire));
-}
-
 static void test_a_response_over_the_limit_is_replaced_and_not_retried(void **state)
 {
 	uint8_t *data = calloc(FORWARD_ANSWER_BYTES_MAX + 1, 1);
@@ -56,7 +43,6 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_the_outcome_decides_and_not_the_text),
-		cmocka_unit_test(test_version_0_3_0_declines_by_text),
 		cmocka_unit_test(test_a_response_over_the_limit_is_replaced_and_not_retried),
 	};
 

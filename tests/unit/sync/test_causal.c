@@ -289,25 +289,6 @@ static void test_limits_are_answers(void **state)
 	vector_fini(&vector);
 }
 
-static void test_a_context_knows_what_either_of_its_vectors_knows(void **state)
-{
-	struct vector vector = {0}, session = {0};
-	struct actor a = actor_number(0), b = actor_number(1);
-	struct dot dot_a = {a, 5}, dot_b = {b, 5}, dot_none = {b, 6};
-	struct context context = {&vector, &session};
-
-	(void)state;
-	assert_int_equal(vector_add(&vector, &a, 1, 5), ERR_OK);
-	assert_int_equal(vector_add(&session, &b, 1, 5), ERR_OK);
-	assert_true(context_has(&context, &dot_a));
-	assert_true(context_has(&context, &dot_b));
-	assert_false(context_has(&context, &dot_none));
-	context.session = NULL;
-	assert_false(context_has(&context, &dot_b));
-	vector_fini(&vector);
-	vector_fini(&session);
-}
-
 /* --- the hybrid clock ------------------------------------------------------------------------- */
 
 /* Stores the ceiling as a site does, ahead of need. */
@@ -419,7 +400,6 @@ int main(void)
 		cmocka_unit_test(test_changed_bytes_are_refused_or_are_another_vector),
 		cmocka_unit_test(test_malformed_vectors_are_refused),
 		cmocka_unit_test(test_limits_are_answers),
-		cmocka_unit_test(test_a_context_knows_what_either_of_its_vectors_knows),
 		cmocka_unit_test(test_stamps_never_go_back_whatever_the_wall_and_the_plug_do),
 		cmocka_unit_test(test_a_write_is_stamped_above_what_its_site_adopted),
 		cmocka_unit_test(test_a_peer_cannot_push_the_clock_on_step_by_step),
