@@ -114,7 +114,7 @@ static void revise_all(const struct begin_job *job)
 
 	for (size_t i = 0; i < engine->record_count; i++)
 		revise(job, &engine->records[i]);
-	if (!!job->is_first)
+	if (job->is_first)
 		return;
 	list_for_each (node, &engine->peers) {
 		struct engine_peer *peer = container_of(node, struct engine_peer, node);
