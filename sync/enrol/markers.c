@@ -5,12 +5,41 @@
 #include "sync/enrol/file.h"
 #include "sync/enrol/identity.h"
 
+#include <stdio.h>
+
+#define LEFT_DIRECTORIES_MAX 1000
 #define DEFAULTS_TEXT                                                                              \
 	"While this file exists, the defaults are `credentials: keep` and `k3s-bootstrap: "        \
 	"backup`.\n"
 #define REPLACING_TEXT                                                                             \
 	"k3s cannot start until this machine has received the site's data from the hub.\n"         \
 	"If you delete this file, k3s starts with new keys.\n"
+#define WAS_SHARED_TEXT "This site had the profile shared. Keep this file.\n"
+
+static bool is_shared(const char *folder)
+{
+	char ignored[ENROL_PROBLEM_BYTES];
+	struct identity_file identity = {0};
+	bool is = !identity_load(folder, &identity, ignored) && identity.about.is_shared;
+
+	identity_fini(&identity);
+	return is;
+}
+
+/* `kedge leave` renames the directory to sync.left-N, with the lowest free number. */
+static bool has_been_shared(const char *sync_dir)
+{
+	char left[PATH_BYTES];
+
+	for (unsigned number = 1; number < LEFT_DIRECTORIES_MAX; number++) {
+		snprintf(left, sizeof(left), "%s.left-%u", sync_dir, number);
+		if (!file_exists(left, "."))
+			break;
+		if (is_shared(left) || file_exists(left, MARKER_WAS_SHARED))
+			return true;
+	}
+	return is_shared(sync_dir);
+}
 
 enum err markers_write(const char *sync_dir, const struct token *token,
 		       char problem[ENROL_PROBLEM_BYTES])
@@ -19,6 +48,9 @@ enum err markers_write(const char *sync_dir, const struct token *token,
 
 	if (!file_exists(sync_dir, IDENTITY_FILE))
 		e = file_replace(sync_dir, MARKER_DEFAULTS, BYTES_LITERAL(DEFAULTS_TEXT), problem);
+	if (!e && has_been_shared(sync_dir))
+		e = file_replace(sync_dir, MARKER_WAS_SHARED, BYTES_LITERAL(WAS_SHARED_TEXT),
+				 problem);
 	if (e)
 		return e;
 	if (!token->is_replacement)
@@ -32,6 +64,13 @@ enum rules_role markers_site_role(const char *data_dir)
 
 	return file_exists(folder_of(data_dir, sync_dir), MARKER_DEFAULTS) ? RULES_ROLE_SITE
 									   : RULES_ROLE_EARLY_SITE;
+}
+
+bool markers_was_shared(const char *data_dir)
+{
+	char sync_dir[PATH_BYTES];
+
+	return file_exists(folder_of(data_dir, sync_dir), MARKER_WAS_SHARED);
 }
 
 bool markers_is_replacing(const char *data_dir)

@@ -16,12 +16,16 @@
 #define MARKER_DEFAULTS "box._defaults"
 /* The machine replaces another one, and has not received the site's data from the hub yet. */
 #define MARKER_REPLACING "box._replacing"
+/* An earlier identity in this data directory had the profile shared.  The marker stays, because a
+ * snapshot from that time may be restored later. */
+#define MARKER_WAS_SHARED "box._was-shared"
 
 /* Called under the lock of the sync directory, before the new identity is saved. */
 enum err markers_write(const char *sync_dir, const struct token *token,
 		       char problem[ENROL_PROBLEM_BYTES]);
 
 enum rules_role markers_site_role(const char *data_dir);
+bool markers_was_shared(const char *data_dir);
 bool markers_is_replacing(const char *data_dir);
 enum err markers_end_replacing(const char *data_dir, char problem[ENROL_PROBLEM_BYTES]);
 

@@ -94,6 +94,7 @@ const struct data_file data_files[] = {
 	{"sync/box._addresses", DAMAGE_HARMLESS, .flags = FILE_SHARED},
 	{"sync/box._defaults", DAMAGE_HARMLESS, .flags = FILE_SHARED},
 	{"sync/box._replacing", DAMAGE_HARMLESS, .flags = FILE_SHARED},
+	{"sync/box._was-shared", DAMAGE_HARMLESS, .flags = FILE_SHARED},
 	{"sync/box._keys", DAMAGE_REPORTED, .flags = FILE_SHARED},
 	{"sync/box.*", DAMAGE_HARMLESS, .flags = FILE_SHARED},
 	{"sync/paused", DAMAGE_HARMLESS, .flags = FILE_SHARED},

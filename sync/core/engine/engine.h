@@ -104,6 +104,7 @@ struct engine_config {
 	 * says does not count. */
 	bool is_handed_over;
 	bool accepts_hub_decisions;
+	bool was_shared;	  /* The site had the profile shared (old_data/former_shared.h). */
 	int64_t compare_every_ms; /* periodic comparison of states; 0: off */
 	unsigned heartbeat_s;	  /* heartbeat_delay.h; 0: as the rules say */
 	size_t window_bytes;	  /* of rows told at a time, in windows and pages; 0: the default */

@@ -80,6 +80,7 @@ struct engine {
 	int64_t cut_max;      /* while a job runs: the head before it */
 	enum engine_phase phase;
 	enum show show;
+	bool converts_shared;	 /* former_shared.h; the writer reads it during a pass of show.c */
 	int64_t definitions_end; /* above the newest that reads.h looked at; 0: none yet */
 	struct overlay_state overlay;
 	struct review_state review;

@@ -25,6 +25,7 @@
  *   holds                       all that comes in of the time of a cut waits, until it is here
  *   linked/SITE                 when the link to it was last up, where gates ask for that
  *   claims                      only in old data (sync/core/engine/old_data/claims.h)
+ *   unshared                    the data of a former shared site is converted (former_shared.h)
  *   held/KEY                    merged but not shown, and why
  *   needs:KEY                   the prerequisites of a guarded deletion (held_record.h)
  *   withdrawn:KEY               protections that have ended here, but not at the peer (withdrawn.h)

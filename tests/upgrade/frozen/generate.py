@@ -259,6 +259,38 @@ def shared(place):
     rig.save("shared")
 
 
+def shared_conflicts(place):
+    """The rules of a twin would choose other winners here, and apply the ReplicaSets that the site has refused."""
+    def write(side, kind, name, uid="first"):
+        rig.write(side, f"/registry/{kind.lower()}s/shop/{name}", json.dumps(
+            {"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name, "namespace": "shop", "uid": uid},
+             "spec": {"by": side}}, separators=(",", ":")))
+    rig = Maker(place, "hub", "shop", twin="")
+    rig.join("shared")
+    rig.start_site()
+    for side in rig.sides():
+        rig.write(side, "/registry/deployments/shop/by-" + side, json.dumps(
+            {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"uid": "first"}, "spec": {}}))
+    for name in "edited", "deleted":
+        write("site", "ReplicaSet", name)
+    wait("both sides have the objects",
+         lambda: all(len(rows(read(server, "/registry/"))) == 4 for server in (rig.site, rig.hub)))
+    rig.pause()
+    for side in rig.sides():
+        write(side, "Deployment", "by-hub")
+        write(side, "Deployment", "by-site")
+        write(side, "Deployment", "created-twice", uid=side)
+    write("hub", "ReplicaSet", "edited")
+    write("hub", "ReplicaSet", "created")
+    rig.hub.etcdctl("del", "/registry/replicasets/shop/deleted")
+    rig.site.must("resume")
+    wait("the site lists them", lambda: len(rig.pending(rig.site)) == 3 and len(rig.conflicts(rig.site)) >= 3,
+         lambda: (rig.pending(rig.site), rig.conflicts(rig.site)))
+    rig.note_lists(rig.site)
+    rig.note_keys()
+    rig.save("shared-conflicts")
+
+
 def fleet(place):
     """A Placement whose second revision has reached the site."""
     rig = Maker(place, "hub", "shop")
@@ -431,6 +463,7 @@ SETS = {
     "single": ("single", True),
     "twin": ("work:twin:shop", True),
     "shared": ("shared", RELEASE <= (0, 7, 0)),
+    "shared-conflicts": ("shared_conflicts", RELEASE == (0, 7, 0)),
     "etcd": ("work:etcd:shop:etcd", RELEASE >= (0, 3, 0)),
     "pair": ("work:pair:a:b:witness", RELEASE >= (0, 3, 0)),
     "fleet": ("fleet", RELEASE >= (0, 4, 0)),
@@ -444,7 +477,7 @@ SETS = {
 
 def main():
     functions = {function.__name__: in_namespaces(function)
-                 for function in (single, work, shared, fleet, resync, rollback)}
+                 for function in (single, work, shared, shared_conflicts, fleet, resync, rollback)}
     if os.environ.get("IN_NAMESPACES"):
         return run_all(functions, sys.argv[2:])
     archive, names = HERE / f"{VERSION}.tar.xz", sys.argv[2:] or [name for name in SETS if SETS[name][1]]

@@ -397,8 +397,38 @@ def shared(place, release, name):
     wait("the problem ends", lambda: data.is_even() and not unsupported(data, site) and not unsupported(data, hub))
 
 
+def rejoin(place, release, name, leaves=False):
+    """Joining again changes no object of a shared site, and loses no version that it has listed."""
+    def values(server, prefix=""):
+        return {key.removeprefix(prefix): row[-1]
+                for key, row in without_reports(rows(read(server, prefix + "/registry/"))).items()}
+    data = DataSet(place, release, name)
+    site, hub = data.site, data.hub
+    data.use(KEDGE)
+    data.start(hub, linked=True)
+    hub.must("site", "remove", "shop")
+    token = json.loads(hub.must("site", "add", "shop", "--output", "json"))["token"]
+    if leaves:
+        site.must("leave")
+    site.must("join", *[] if leaves else ["--replace"], token)
+    data.start(site, linked=True)
+    wait("the twin has the site's objects", lambda: data.is_even() and values(hub, TWIN) == values(site))
+    require_equal("the site keeps its objects", values(site),
+                  {key: row[-1] for key, row in without_reports(data.served["site"]["keys"]).items()})
+    listed = data.record["listed"]["site"]
+    keys = {key for key, _ in listed["conflicts"]} | set(listed["pending"])
+    keys.remove("replicasets/shop/deleted")  # A deletion has no value to keep.
+    require_equal("the journal has the other versions", data.conflicts(site),
+                  [[key, "closed"] for key in sorted(keys)])
+
+
+def leave(place, release, name):
+    rejoin(place, release, name, leaves=True)
+
+
 def cases():
-    kinds = {"single": ["upgrade", "revert", "restore"], "twin": ["upgrade", "revert", "expired"], "shared": ["shared"]}
+    kinds = {"single": ["upgrade", "revert", "restore"], "twin": ["upgrade", "revert", "expired"], "shared": ["shared"],
+             "shared-conflicts": ["rejoin", "leave"]}
     for path in sorted(HERE.glob("*.tar.xz")):
         with tarfile.open(path) as archive:
             names = [name for name in archive.getnames() if "/" not in name]
@@ -408,7 +438,8 @@ def cases():
 
 
 def main():
-    functions = {function.__name__: in_namespaces(function) for function in (upgrade, revert, restore, expired, shared)}
+    functions = {function.__name__: in_namespaces(function)
+                 for function in (upgrade, revert, restore, expired, shared, rejoin, leave)}
     if os.environ.get("IN_NAMESPACES"):
         return run_all(functions, sys.argv[2:])
     old_program()

@@ -20,6 +20,7 @@
 #include "sync/core/engine/apply/overlay.h"
 #include "sync/core/engine/gate/gate.h"
 #include "sync/core/engine/key_report.h"
+#include "sync/core/engine/old_data/former_shared.h"
 #include "sync/core/engine/pass.h"
 #include "sync/core/engine/resync/cover.h"
 #include "sync/core/ledger/mismatch_record.h"
@@ -124,6 +125,10 @@ enum err shown_load(struct engine *engine)
 	engine->stamper->is_before_unknown = value.size && engine->show == SHOW_DUE;
 	if (!e && value.size)
 		e = take_hubs(engine, value);
+	if (!e)
+		e = former_shared_load(engine);
+	if (engine->converts_shared)
+		engine->show = SHOW_DUE;
 	arena_fini(&arena);
 	return e;
 }
@@ -146,7 +151,7 @@ static enum err show_one(struct pass *pass, struct open_key *open)
 	struct record_name name = record_of_key(RECORD_STOPPED, open->key);
 	struct bytes value;
 	enum group group;
-	bool was_stopped;
+	bool was_stopped, is_decided = false;
 	enum err e;
 
 	if (!scope_has(open->stamper->scope, open->key, &group))
@@ -156,7 +161,9 @@ static enum err show_one(struct pass *pass, struct open_key *open)
 		e = space_delete_state(open->apply, name);
 	if (!e && was_stopped)
 		e = key_read_state(open, NULL);
-	if (e)
+	if (!e && !was_stopped && pass->engine->converts_shared)
+		e = former_shared_convert(pass->engine, open, &is_decided);
+	if (e || is_decided)
 		return e;
 	/* In a stale group, the key may be lost or not fetched yet. */
 	if (was_stopped && !open->row.live && !open->state.count && !cover_is_mute(pass->engine))
@@ -167,7 +174,10 @@ static enum err show_one(struct pass *pass, struct open_key *open)
 static enum err end_show(struct pass *pass, struct space_apply *apply)
 {
 	struct stamper *stamper = pass->engine->stamper;
+	enum err e = pass->engine->converts_shared ? former_shared_end(apply) : ERR_OK;
 
+	if (e)
+		return e;
 	stamper_end_before(stamper, apply, &pass->spent);
 	stamper->is_before_unknown = false;
 	return put_note(stamper->scope, apply);
@@ -178,6 +188,8 @@ static void show_over(struct engine *engine, enum err e)
 	bool again = engine->show == SHOW_AGAIN;
 
 	engine->show = e ? SHOW_DUE : SHOW_DONE;
+	if (!e && engine->converts_shared)
+		engine->converts_shared = false;
 	overlay_again(engine);
 	if (again)
 		show_all(engine);
