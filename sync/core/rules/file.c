@@ -37,9 +37,10 @@ static bool ignore_shared_file(struct reader *reader, yaml_node_t *root, yaml_no
 {
 	if (file_value(reader, file_value(reader, root, "gates"), "hub-manages"))
 		return file_fail(reader, profile, "hub-manages needs `profile: twin`");
-	file_doubt(reader, profile,
-		   "the rule file has no effect, because the profile shared was removed; review "
-		   "its rules, and write `profile: twin`");
+	file_doubt(
+		reader, profile,
+		"the rule file has no effect, because the profile shared was removed, and a "
+		"site with this file does not sync; review its rules, and write `profile: twin`");
 	reader->rules->is_for_shared = true;
 	rules_sort(reader->rules);
 	return file_review(reader, NULL) || file_fail_build(reader, root, NULL);
