@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""queries.py KEDGE PORT LINK : writes twins into the empty store on PORT, and checks what `kedge get` says about them.
+"""queries.py KEDGE PORT : writes twins into the empty store on PORT, and checks what `kedge get` says about them.
 
-The Site objects are like those of release 0.4.0. LINK is the state that is expected for those that say InSync."""
+No hub confirms the Site objects, so a site whose object says InSync is Unknown."""
 import json
 import re
 import shlex
@@ -12,7 +12,6 @@ import sys
 from store import ENV, Store, ago, check, envelope, finish, message, site_object
 
 store = Store(*sys.argv[1:3])
-LINK = sys.argv[3]
 DEFINITIONS = "apiextensions.k8s.io/customresourcedefinitions"
 
 
@@ -58,7 +57,7 @@ def check_selection():
     store.put({
         **site_object("berlin", region="north", size="3"),
         **site_object("oslo", "Away", 9 * 86400 + 60, region="north"),
-        **site_object("rome", age_s=3600 + 5, region="south"), **site_object("gone", "Removed"),
+        **site_object("rome", region="south"), **site_object("gone", "Removed"),
         **pod("berlin", "web", "web:1", app="web", tier="front"),
         **pod("berlin", "db", "db:1", "CrashLoopBackOff", app="db"),
         **pod("berlin", "dns", "dns:1", namespace="shop-2"), **pod("berlin", "plain", "a,b", namespace="default"),
@@ -118,7 +117,7 @@ def check_selection():
 def check_formats():
     check("a table", rows("pods -n shop --sites berlin,oslo -l 'app in (db,web),!tier'"), [
         ["SITE", "LINK", "NAME", "READY", "STATUS", "RESTARTS", "AGE"],
-        ["berlin", LINK, "db", "0/1", "CrashLoopBackOff", "4", "3d"],
+        ["berlin", "Unknown", "db", "0/1", "CrashLoopBackOff", "4", "3d"],
         ["oslo", "Away 9d", "web", "1/1", "Running", "4", "3d"]])
     check("a wide table", rows("po web -A -owide --sites oslo --show-labels --no-headers")[0][2:],
           ["shop", "web", "1/1", "Running", "4", "3d", "<none>", "n1", "app=web"])
@@ -126,14 +125,14 @@ def check_formats():
           [["SITE", "LINK", "NAME", "SIZE"], ["oslo", "Away 9d", "w", "7"]])
     check("a table for each resource", [row[2:3] for row in rows("no,wd -n shop")],
           [["NAME"], ["node/n1"], [], ["NAME"], ["widget.example.com/w"]])
-    check("an outdated Site object is not trusted", rows("nodes")[1][1].split()[0], "Unknown")
+    check("an unconfirmed Site object is not trusted", rows("nodes")[1][1].split()[0], "Unknown")
     check("nor is its status", store.objects("site", "rome")[0]["status"]["state"], "Unknown")
     check("stale sites are named even without a match", "oslo (Away 9d)" in run("nodes -o json").stderr)
-    check("only sites in sync cause no warning", not run("pods -o json --sites berlin").stderr, LINK == "InSync")
+    check("an unconfirmed site causes a warning", "berlin" in run("pods -o json --sites berlin").stderr)
     check("a misspelled field is named", "spec.nodename" in run("pods --field-selector spec.nodename=n1").stderr)
     check("a resource that is not replicated is named", "leases" in run("leases --sites berlin -o name").stderr)
     check("custom columns", rows("pods -o custom-columns=N:.metadata.name,I:{.spec.containers[*].image},X:x"),
-          [["SITE", "LINK", "N", "I", "X"], ["berlin", LINK, "plain", "a,b", "<none>"]])
+          [["SITE", "LINK", "N", "I", "X"], ["berlin", "Unknown", "plain", "a,b", "<none>"]])
     line = json.loads(run("pod web -A --sites oslo -o json").stdout)
     check("JSON", (line["site"], line["link"], line["last-sync"][:4].isdigit(), line["object"]["spec"]["nodeName"]),
           ("oslo", "Away", True, "n1"))

@@ -8,9 +8,9 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/../../sync/hub
 # shellcheck source=tests/sync/hub/single.sh
 . "$here/single.sh"
 
-queries() { # SERVER LINK
+queries() { # SERVER
 	local good bad
-	"$here/../../fleet/query/queries.py" "$kedge" "${ports[$1]}" "$2" >"$work/queries" 2>&1
+	"$here/../../fleet/query/queries.py" "$kedge" "${ports[$1]}" >"$work/queries" 2>&1
 	read -r good _ bad _ < <(grep -E '^[0-9]+ passed, [0-9]+ failed$' "$work/queries")
 	[ "${bad:-1}" = 0 ] || { say "on $1:" && cat "$work/queries" >&2; }
 	passed=$((passed + ${good:-0})) failed=$((failed + ${bad:-1}))
@@ -22,6 +22,20 @@ shows() { # STORE FILTER
 site_is() { # STORE STATE READY
 	"${bare[@]}" "$kedge" get sites --endpoints "127.0.0.1:${ports[$1]}" -o json |
 		holds "[.link, (.object.status | .state, .conditions[0].status)] == [\"$2\", \"$2\", \"$3\"]"
+}
+is_quiet() { # STORE
+	local get=("${bare[@]}" "$kedge" get -n shop --endpoints "127.0.0.1:${ports[$1]}")
+	[[ $("${get[@]}" configmaps 2>/dev/null) == *' InSync '* && -z $("${get[@]}" pods -o json 2>&1) ]]
+}
+# is_unknown_when_outdated HUB SITE: sets the time in the Site object back, as if the hub could no longer write it.
+is_unknown_when_outdated() {
+	local key=/registry/kedge.dev/sites/$2 object status
+	object=$(ctl "${ports[$1]}" get "$key" --print-value-only)
+	jq -cj '.status.lastSyncTime = (now - 3600 | todate)' <<<"$object" | ctl "${ports[$1]}" put "$key" >/dev/null
+	site_is "$1" Unknown False
+	status=$?
+	ctl "${ports[$1]}" put "$key" "$object" >/dev/null
+	return $status
 }
 restore() { "$kedge" snapshot restore "$work/$1.snapshot" --data-dir "$work/$2" >/dev/null; } # STORE COPY
 # check_copy COPY: does not retry, because the first answer must be right. Stops the server.
@@ -51,9 +65,9 @@ check "site add warns on a server that is not a hub" add_warns plain 1
 ctl "${ports[plain]}" put /sites.fleet/rules 'profile: twin' >/dev/null
 check "an empty fleet has a status" exits 0 fleet status --endpoints "127.0.0.1:${ports[plain]}"
 check "but no saved copies for unknown names" exits 1 fleet status a --site b --replaced --endpoints "127.0.0.1:${ports[plain]}"
-queries plain Unknown
+queries plain
 etcd_start stock "$etcd_bin"
-queries stock InSync
+queries stock
 
 etcd_start etcd "$etcd_bin"
 printf 'profile: twin\ngates:\n  secrets: never\n' >"$work/rules.yaml"
@@ -67,6 +81,9 @@ for name in oslo rome; do
 done
 check "a hub shows its site's object" shows own '.site == "oslo" and .link == "InSync" and .object.metadata.name == "a"'
 check "so does a hub's etcd" shows etcd '.site == "rome" and .link == "InSync" and .object.metadata.name == "a"'
+for store in own etcd; do check "a site in sync causes no warning at $store" is_quiet $store; done
+check "an outdated Site object is not trusted" is_unknown_when_outdated own oslo
+check "a current one is" site_is own InSync True
 for store in own etcd; do
 	ctl "${ports[$store]}" snapshot save "$work/$store.snapshot" &>/dev/null
 	restore $store $store-in-kedge
