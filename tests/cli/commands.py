@@ -361,6 +361,8 @@ def check_sites():
     hub = Server("hub", "--sync-listen", address)
     token = result("site", "add", "rome", "--data-dir", "hub", "--address", address)["token"]
     ok("the site joins", eventually(lambda: not kedge("join", "-", "--data-dir", "rome", stdin=token).returncode))
+    hub.stop()  # A hub that has seen the invitation would allow minutes for the site's first start.
+    hub = Server("hub", "--sync-listen", address)
     ok("the hub reports a site that is not connected", eventually(lambda: any(
         problem.get("site") == "rome" for problem in result("status", "--data-dir", "hub")["problems"])))
     before = result("site", "list", "--data-dir", "hub")
