@@ -25,7 +25,8 @@ site_is() { # STORE STATE READY
 }
 is_quiet() { # STORE
 	local get=("${bare[@]}" "$kedge" get -n shop --endpoints "127.0.0.1:${ports[$1]}")
-	[[ $("${get[@]}" configmaps 2>/dev/null) == *' InSync '* && -z $("${get[@]}" pods -o json 2>&1) ]]
+	[[ $("${get[@]}" configmaps 2>/dev/null) == *' InSync '* ]] && "${get[@]}" pods -o json &>"$work/pods" &&
+		[ ! -s "$work/pods" ]
 }
 # is_unknown_when_outdated HUB SITE: sets the time in the Site object back, as if the hub could no longer write it.
 is_unknown_when_outdated() {
