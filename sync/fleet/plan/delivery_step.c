@@ -27,6 +27,22 @@ static bool recovery_awaits_stage(const struct step_facts *facts, struct rollout
 					strcmp(target.revision, facts->rollout->current) != 0));
 }
 
+/* Missed hooks are replayed only on the way to a release at or after the end of the log.  An
+ * earlier release would move the site past them, so the site waits until its stage allows a later
+ * one. */
+static bool would_skip_hooks(const struct step_facts *facts, struct rollout_target target)
+{
+	const struct hook_log *log = &facts->rollout->hooks;
+	int64_t position = hook_log_position(facts->receipt);
+
+	if (target.sequence >= hook_log_end(log))
+		return false;
+	for (size_t i = 0; i < log->count && log->runs[i].sequence <= target.sequence; i++)
+		if (position ? log->runs[i].sequence > position : log->runs[i].install_events != 0)
+			return true;
+	return false;
+}
+
 static bool differs_from(const struct step_facts *facts, struct rollout_target target)
 {
 	return strcmp(target.revision, facts->receipt->revision) != 0 ||
@@ -47,7 +63,7 @@ static enum step_reason follow_stage(const struct step_facts *facts, struct roll
 		*target = (struct rollout_target){receipt->revision, receipt->sequence};
 	if (is_on_hold(facts, *target))
 		return REASON_RESTORED;
-	if (recovery_awaits_stage(facts, *target))
+	if (recovery_awaits_stage(facts, *target) || would_skip_hooks(facts, *target))
 		return REASON_STAGE;
 	if (differs_from(facts, *target))
 		return REASON_DUE;

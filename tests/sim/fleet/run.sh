@@ -38,6 +38,8 @@ for seed in 73000931 84000104 84000107 84000224 84000565 89300796; do simulate -
 simulate --seed 64667990 --runs 1
 # A site that has lost its receipt and missed a change of a selector, so that the operator must delete the Deployment.
 simulate --seed 113002067 --runs 1
+# A site that has missed a migration, and whose stage has passed that release but not the one of a later hook.
+simulate --seed 49876893 --runs 1
 # A Job that was released on its own forbids the rollback of a later update.
 simulate --seed 113001038 --runs 1
 simulate --find-mistakes --runs 100
