@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/machines.h"
 
+#include "sync/core/engine/incarnation/own_end.h"
 #include "sync/core/engine/internal.h"
 #include "sync/core/engine/peer/twin_state.h"
 #include "tests/sim/etcd.h"
@@ -203,6 +204,10 @@ static bool is_copyable(struct sim_site *host)
 			return false;
 		/* A copy also renames what a hub's clients have written during a recovery. */
 		if (site->is_hub && (!site->running || losses_is_recovering(site)))
+			return false;
+		/* So does a copy of a restored hub's new twin, until that has stored a vector. */
+		if (site->is_hub && store_restored(site->engine->store) &&
+		    !own_end_recorded(site->engine))
 			return false;
 	}
 	return true;
