@@ -161,7 +161,7 @@ static void check_twin_head(struct bytes head)
 
 static bool declares(const struct request_type *type, const char *entry)
 {
-	return list_contains(type->frozen, entry) || list_contains(type->added, entry);
+	return list_contains(type->takes, entry);
 }
 
 /* A request has only what its type declares. */
