@@ -9,9 +9,8 @@
  *   by this site's rules, what others may not write here.  Until a client writes the key, rules
  *   change or a person lets it in.
  * - waiting: what this side's gates (sync/core/rules/gates.h) leave to a person: what was written
- * while
- *   the link was cut, one delete too many, a deletion that takes much along, Secrets.  Until a
- *   person approves or rejects it, or nothing is left that differs.
+ *   while the link was cut, one delete too many, a deletion that takes much along, Secrets.  Until
+ *   a person approves or rejects it, or nothing is left that differs.
  *
  * Some unfit changes need no operator, and are ignored (ignore.h).  A change beyond the limit of a
  * hub is unfit too (limit.h).
