@@ -104,6 +104,9 @@ struct stamp_row {
 	/* The write repeats one of the other box of a pair (sync/core/ledger/divergence_write.h);
 	 * else NULL.  Where it would change nothing there is no meta, and it is not written. */
 	const struct divergence_write_change *repeats;
+	/* If this is not NULL, the hook may point it to another value, which is then stored.  Sync
+	 * does so only for its own requests to an API server (sync/core/ledger/combination.h). */
+	struct bytes *stored_value;
 };
 
 /* --- state records, from any thread ----------------------------------------------------------- */

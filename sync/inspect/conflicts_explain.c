@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* conflicts_explain.c - who wins each column, why, and what would change it. */
+#include "sync/core/merge/removal.h"
 #include "sync/inspect/internal.h"
 
 #include <inttypes.h>
@@ -61,6 +62,19 @@ static void tell_loser(struct reply *reply, const struct key_report *report,
 			   "%s changed a part of a field that the other write replaced as a whole, "
 			   "because its keys are unsorted or too many",
 			   loser);
+		return;
+	case CHOICE_LAYOUT:
+		out_format(out, NULL,
+			   "%s changed the field while the other side stored the object in another "
+			   "API version or encoding, and kedge cannot convert the value",
+			   loser);
+		return;
+	case CHOICE_REMOVED:
+		out_format(
+			out, NULL,
+			"%s removed the field while the other side changed it. The changed value "
+			"stays effective, which rules cannot change",
+			loser);
 		return;
 	}
 }
@@ -165,12 +179,24 @@ static void tell_other_winners(struct reply *reply, const struct key_report *rep
 			   "versions");
 }
 
-static bool has_hidden_part(const struct choices *choices)
+static bool has_untakable_rival(const struct choices *choices)
+{
+	for (size_t i = 0; i < choices->count; i++) {
+		const struct choice *choice = &choices->list[i];
+
+		if (!choice->quiet &&
+		    !conflicts_can_take(choice, &choice->rivals[choice->count - 1]))
+			return true;
+	}
+	return false;
+}
+
+static bool follows_rules(const struct choices *choices)
 {
 	for (size_t i = 0; i < choices->count; i++)
-		if (!choices->list[i].quiet && choices->list[i].rivals[0].reason == CHOICE_WHOLE)
+		if (!choices->list[i].quiet && !removal_is_marker(choices->list[i].id))
 			return true;
-	return false;
+	return choices->uids > 1;
 }
 
 /* If the losing version would destroy data, so would a rule that makes it win. */
@@ -183,11 +209,12 @@ static void tell_changes(struct reply *reply, const struct key_report *report,
 	find_sides(report, choices, sides);
 	loss = conflicts_loss_of_taking(reply, report, &sides[1].actor);
 	out_begin_list(&reply->out, "changes");
-	if (has_hidden_part(choices)) {
+	if (has_untakable_rival(choices)) {
 		out_format(&reply->out, NULL, "%s", CONFLICTS_HIDDEN_PART_ADVICE);
 	} else if (!loss) {
 		tell_command(reply, report, choices, "for this conflict only", &sides[1]);
-		tell_other_winners(reply, report, choices);
+		if (follows_rules(choices))
+			tell_other_winners(reply, report, choices);
 	} else {
 		out_format(&reply->out, NULL,
 			   "do not take the version from %s: it %s. Make the change that you need "

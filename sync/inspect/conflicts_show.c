@@ -17,6 +17,8 @@ const char *const choice_reasons[] = {
 	[CHOICE_TYPE] = "belongs to a version that is not shown",
 	[CHOICE_OWNER] = "another controller is shown",
 	[CHOICE_WHOLE] = "the whole field was replaced",
+	[CHOICE_LAYOUT] = "the object is stored in another version",
+	[CHOICE_REMOVED] = "a change wins over a removal",
 };
 
 /* --- one column ------------------------------------------------------------------------------- */
@@ -48,12 +50,12 @@ static const char *version_name(struct reply *reply, const struct choice *choice
 static bool load_versions(struct reply *reply, const struct key_report *report,
 			  const struct choice *choice, struct version **ret_versions)
 {
-	struct object_type type = type_of_column(&report->state, choice->id);
 	struct version *versions =
 		arena_calloc(&reply->arena, choice->count, sizeof(struct version));
 
 	for (size_t i = 0; versions && i < choice->count; i++) {
-		struct column column = {*choice->id, choice->rivals[i].sibling->value};
+		struct column column = {*choice->rivals[i].id, choice->rivals[i].sibling->value};
+		struct object_type type = type_of_column(&report->state, &column.id);
 
 		versions[i].name = version_name(reply, choice, i);
 		versions[i].tree = choice->rivals[i].is_absent

@@ -291,7 +291,7 @@ bool decode_put_name(const struct column_id *id, struct buffer *buffer)
 	ok = put_text(buffer, id->field);
 	if (id->sub.size)
 		ok = ok && buffer_append(buffer, BYTES_LITERAL(".")) && put_text(buffer, id->sub);
-	if (id->part == PART_ENTRY)
+	if (id->part == PART_ENTRY || id->entry.size)
 		ok = ok && buffer_append(buffer, BYTES_LITERAL("[")) &&
 		     put_entry(buffer, id->entry) && buffer_append(buffer, BYTES_LITERAL("]"));
 	if (id->part == PART_ORDER)

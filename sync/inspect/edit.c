@@ -5,6 +5,7 @@
 #include "sync/core/codec/scalar.h"
 #include "sync/core/codec/template_generation.h"
 #include "sync/core/merge/choice.h"
+#include "sync/core/merge/removal.h"
 
 #include <stdlib.h>
 
@@ -106,6 +107,21 @@ static uint32_t layout_for(const struct object *object, const struct column_id *
 	return 0;
 }
 
+static enum err repeat_removal(struct bytes value, const struct object *object,
+			       const struct column_id *marker, struct arena *arena,
+			       struct bytes *ret_value)
+{
+	const struct column *column = removal_find_column(marker, object);
+
+	*ret_value = value;
+	if (!column)
+		return ERR_OK;
+	if (!bytes_equal(column->id.sub, marker->sub) ||
+	    !bytes_equal(column->id.entry, marker->entry))
+		return ERR_MALFORMED;
+	return edit_remove_column(value, &column->id, arena, ret_value);
+}
+
 enum err edit_put_column(struct bytes value, const struct column *column, struct arena *arena,
 			 struct bytes *ret_value)
 {
@@ -117,6 +133,8 @@ enum err edit_put_column(struct bytes value, const struct column *column, struct
 
 	if (e)
 		return e;
+	if (removal_is_marker(&column->id))
+		return repeat_removal(value, &object, &column->id, arena, ret_value);
 	if (layout_for(&object, &column->id) != column->id.layout)
 		return ERR_MALFORMED;
 	for (size_t i = 0; i < object.count; i++)

@@ -10,8 +10,8 @@
 enum err edit_raise_generation(const struct key_report *report, struct arena *arena,
 			       struct bytes *value);
 
-/* The value with this column in it.  MALFORMED: the column was cut from another layout, or is a
- * part of a field that the value has undivided. */
+/* Returns the value with this column in it, or without the field if the column is the marker of a
+ * removal.  MALFORMED: the column has another layout, or is a part of an undivided field. */
 enum err edit_put_column(struct bytes value, const struct column *column, struct arena *arena,
 			 struct bytes *ret_value);
 

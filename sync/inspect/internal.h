@@ -128,9 +128,10 @@ void conflicts_list(struct reply *reply);
 void conflicts_show(struct reply *reply);
 void conflicts_explain(struct reply *reply);
 void conflicts_resolve(struct reply *reply);
-/* No decision can put a part into a field that is stored as a whole (CHOICE_WHOLE). */
+/* No decision can change a part of a field that is stored as a whole, or convert a value. */
+bool conflicts_can_take(const struct choice *choice, const struct rival *rival);
 #define CONFLICTS_HIDDEN_PART_ADVICE \
-	"Make that change again with kubectl. Any write to the object ends this conflict, and " \
+	"Make that change again with kubectl. That write ends this conflict, and " \
 	"saves the value in the conflict journal"
 
 /* Returns data_loss_find() of the value that `conflicts resolve --take` would write. */

@@ -2,6 +2,7 @@
 /* journal.c - entries of the journal: their names, and those of one key. */
 #include "sync/inspect/internal.h"
 
+#include "sync/core/merge/removal.h"
 #include "sync/inspect/journal_repeats.h"
 
 #include <inttypes.h>
@@ -70,7 +71,9 @@ static void tell(struct listing *listing, const char *id, const struct journal_e
 	struct column column = {closed->id, closed->sibling.value};
 	struct out *out = &reply->out;
 	struct object_type type = type_of_column(listing->state, &closed->id);
-	json_t *tree = values_tree(reply, closed->key, &column, &type);
+	json_t *tree = removal_is_marker(&closed->id)
+			       ? json_string("(removed)")
+			       : values_tree(reply, closed->key, &column, &type);
 
 	if (!listing->told++)
 		out_begin_list(out, "closed");

@@ -2,6 +2,7 @@
 /* resolve.c - takes one site's siblings: shows the object as if that site won, and writes it so. */
 #include "sync/inspect/internal.h"
 
+#include "sync/core/codec/tied.h"
 #include "sync/inspect/data_loss.h"
 #include "sync/inspect/edit.h"
 
@@ -13,7 +14,8 @@
 struct favour {
 	const struct policy *rules;
 	struct actor actor;
-	const char *column; /* NULL: in all columns, and for the object itself */
+	const char *column;   /* NULL: in all columns, and for the object itself */
+	struct object object; /* the effective value, if there is a column */
 };
 
 #define FAVOURED 1000 /* above all ranks */
@@ -39,6 +41,14 @@ static bool column_is(const struct column_id *id, const char *name)
 	return is;
 }
 
+static bool is_favoured(const struct favour *favour, const struct column_id *id)
+{
+	const struct column *partner = tied_partner(&favour->object, id);
+
+	return column_is(id, favour->column) ||
+	       (partner && column_is(&partner->id, favour->column));
+}
+
 static enum err favour_look(const struct policy *policy, const struct state *state,
 			    const struct birth *best, struct arena *arena, struct facts *ret_facts)
 {
@@ -54,7 +64,7 @@ static int favour_rank(const struct policy *policy, const struct facts *facts,
 {
 	const struct favour *favour = policy->context;
 
-	if (!actor_compare(actor, &favour->actor) && column_is(id, favour->column))
+	if (!actor_compare(actor, &favour->actor) && is_favoured(favour, id))
 		return FAVOURED;
 	return favour->rules->rank ? favour->rules->rank(favour->rules, facts, id, actor) : 0;
 }
@@ -190,6 +200,17 @@ static const struct rival *rival_of(const struct choice *choice, const struct ac
 	return NULL;
 }
 
+bool conflicts_can_take(const struct choice *choice, const struct rival *rival)
+{
+	const struct rival *effective = choice->rivals;
+
+	if (rival->reason == CHOICE_REMOVED)
+		return effective->reason == CHOICE_SHOWN &&
+		       bytes_equal(effective->id->sub, rival->id->sub) &&
+		       bytes_equal(effective->id->entry, rival->id->entry);
+	return rival->reason != CHOICE_WHOLE && rival->reason != CHOICE_LAYOUT;
+}
+
 /* What the taken site wrote; and what nobody has to decide, at the same opportunity. */
 static bool gather_closes(struct resolving *resolving)
 {
@@ -206,15 +227,15 @@ static bool gather_closes(struct resolving *resolving)
 	}
 	for (size_t i = 0; i < choices->count; i++) {
 		const struct choice *choice = &choices->list[i];
-		bool takes =
-			column_is(choice->id, favour->column) && rival_of(choice, &favour->actor);
+		const struct rival *rival = rival_of(choice, &favour->actor);
+		bool takes = rival && is_favoured(favour, choice->id);
 
 		if (!takes && !choice->quiet)
 			continue;
-		if (takes && !choice->quiet && choice->rivals[0].reason == CHOICE_WHOLE) {
-			reply_fail(
-				reply, CONFLICTS_HIDDEN_PART_ADVICE,
-				"that site changed a part of a field that was replaced as a whole");
+		if (takes && !choice->quiet && !conflicts_can_take(choice, rival)) {
+			reply_fail(reply, CONFLICTS_HIDDEN_PART_ADVICE,
+				   "the other side has stored that field as a whole, or in another "
+				   "API version or encoding");
 			return false;
 		}
 		taken += takes;
@@ -319,6 +340,22 @@ static bool take_atomic_field(const struct resolving *resolving, struct bytes *v
 	return !e;
 }
 
+/* No rank makes a removal effective. */
+static enum err take_removals(const struct resolving *resolving, struct bytes *value)
+{
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && i < resolving->choices.count; i++) {
+		const struct choice *choice = &resolving->choices.list[i];
+		const struct rival *rival = rival_of(choice, &resolving->favour.actor);
+
+		if (rival && rival->reason == CHOICE_REMOVED && is_closed(resolving, choice->id))
+			e = edit_remove_column(*value, choice->rivals->id, &resolving->reply->arena,
+					       value);
+	}
+	return e;
+}
+
 static enum err find_favoured(const struct key_report *report, const struct favour *favour,
 			      struct arena *arena, struct visible *ret_visible)
 {
@@ -356,12 +393,16 @@ void conflicts_resolve(struct reply *reply)
 		return;
 	resolving.favour =
 		(struct favour){.rules = &report->policy.policy, .column = reply->question.column};
-	if (!reply_choices(reply, report, &resolving.choices) || !find_actor(&resolving) ||
+	if (reply_error(reply,
+			object_split(report->value, &reply->arena, &resolving.favour.object)) ||
+	    !reply_choices(reply, report, &resolving.choices) || !find_actor(&resolving) ||
 	    !gather_closes(&resolving))
 		return;
 	e = find_favoured(report, &resolving.favour, &reply->arena, &visible);
 	if (!e && !visible.present)
 		e = ERR_MALFORMED;
+	if (!e)
+		e = take_removals(&resolving, &visible.value);
 	if (!reply_error(reply, e) && take_atomic_field(&resolving, &visible.value))
 		write(&resolving, &visible);
 }

@@ -302,6 +302,7 @@ static enum err stamp(struct batch *batch, const struct row_write *write, struct
 		.value = row->value,
 		.tombstone = write->tombstone,
 		.revision = row_main(row->rev),
+		.stored_value = &row->value,
 	};
 	enum err e;
 
@@ -315,6 +316,9 @@ static enum err stamp(struct batch *batch, const struct row_write *write, struct
 	}
 	if (!e)
 		e = hook->stamp(hook->context, &apply, &now, &row->meta);
+	if (!e && row->value.data != now.value.data &&
+	    !arena_copy(&batch->scratch, row->value, &row->value))
+		e = fault(ERR_NOMEM, "a value of %zu bytes", row->value.size);
 	batch_forget_reads(batch);
 	return batch->failed ? batch->failed : e;
 }

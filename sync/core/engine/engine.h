@@ -43,6 +43,19 @@ struct engine_peer;
 
 #define ENGINE_WHY_BYTES 512
 
+enum api_state {
+	API_ABSENT,
+	API_EXPECTED, /* The credential is not usable now, but should be within seconds. */
+	API_READY,
+};
+
+struct api_request { /* to the site's own API server */
+	const char *method;
+	struct bytes path; /* with its query */
+	struct bytes body;
+	const char *content_type; /* of the body */
+};
+
 /* What the host gives, beside what the ledger asks of it.  The engine's thread calls all. */
 struct engine_host {
 	void *context;
@@ -90,6 +103,11 @@ struct engine_host {
 	 * the figures are not known.  stored() reports what a peer has added to the store. */
 	bool (*headroom)(void *context, struct headroom *ret_room);
 	void (*stored)(void *context, int64_t bytes);
+	/* For combinations (sync/core/engine/combine); both NULL at a hub.  Unless the state is
+	 * READY, *ret_why is a sentence with the cause and the remedy.  call_api() copies the
+	 * request, and is called only when the state is READY and no request is outstanding. */
+	enum api_state (*api_state)(void *context, const char **ret_why);
+	void (*call_api)(void *context, const struct api_request *request);
 };
 
 struct engine_config {
@@ -165,6 +183,9 @@ void engine_head_moved(struct engine *engine); /* the store published */
 void engine_done(struct engine *engine, struct op *op);
 void engine_tick(struct engine *engine);     /* once a second */
 void engine_continue(struct engine *engine); /* reads the next slice of each unfinished scan */
+/* Ends a call_api(), after that has returned.  Status 0: there was no answer, and `body` has the
+ * cause as text. */
+void engine_api_answered(struct engine *engine, unsigned status, struct bytes body);
 
 /* Of two servers that have one identity in turns, which has it: the higher one takes the place of
  * the other at their peers.  Counts from the next link on; 0: there is one alone (hello.turn). */

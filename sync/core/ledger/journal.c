@@ -3,6 +3,7 @@
 
 #include "sync/core/ledger/stamper.h"
 #include "sync/core/ledger/unseen.h"
+#include "sync/core/merge/removal.h"
 
 #define RESENT_REVISION REV_MAIN_MAX /* No write has it. */
 
@@ -33,6 +34,15 @@ static bool was_seen(const struct write *write, const struct birth *birth, const
 	if (write->was_hidden || (write->closes ? write->deleted : !write->old_present))
 		return false;
 	return bytes_equal(seen->uid, birth->uid) && object_has(seen, &cell->id, sibling->value);
+}
+
+/* A marker is worth keeping only if a value of its field has outlived it. */
+static struct sibling saved_form(const struct state *after, const struct birth *birth,
+				 const struct cell *cell, struct sibling sibling)
+{
+	if (removal_is_marker(&cell->id) && removal_find_cell(&cell->id, after, birth->uid))
+		sibling.value = REMOVAL_LOST;
+	return sibling;
 }
 
 /* --- records ---------------------------------------------------------------------------------- */
@@ -71,6 +81,8 @@ bool journal_entry_is_void(const struct journal_entry *closed)
 {
 	struct object_type type;
 
+	if (removal_is_marker(&closed->id))
+		return !closed->sibling.value.size;
 	return !journal_entry_is_resent(closed) && closed->id.part == PART_TYPE &&
 	       object_type_read(closed->sibling.value, &type) && type.format == OBJECT_OPAQUE;
 }
@@ -126,6 +138,8 @@ static enum err close_cell(struct closing *closing, const struct birth *birth,
 	if (cell->count == 1 && write->old_present && !write->was_hidden && !write->closes &&
 	    points_into(write->old_value, cell->siblings[0].value))
 		return ERR_OK;
+	if (removal_is_marker(&cell->id) && !removal_find_cell(&cell->id, write->old, birth->uid))
+		return ERR_OK;
 	kept = birth_cell(state_birth(closing->new, &birth->dot), &cell->id);
 	for (size_t i = 0; !e && i < cell->count; i++) {
 		const struct sibling *sibling = &cell->siblings[i];
@@ -140,7 +154,7 @@ static enum err close_cell(struct closing *closing, const struct birth *birth,
 					 .at = write->stamp,
 					 .uid = birth->uid,
 					 .id = cell->id,
-					 .sibling = *sibling,
+					 .sibling = saved_form(closing->new, birth, cell, *sibling),
 				 },
 				 true);
 	}
@@ -356,6 +370,8 @@ static bool is_to_keep(const struct superseding *superseding, const struct birth
 {
 	bool was_in_conflict = cell->count > 1 || (!after && superseding->old->count > 1);
 
+	if (removal_is_marker(&cell->id) && !sibling->value.size)
+		return false;
 	if (cell_has(birth_cell(after, &cell->id), &sibling->dot) ||
 	    !unseen_has(superseding->unseen, &cell->id, sibling))
 		return false;
@@ -378,15 +394,16 @@ static enum err note_superseded(const struct superseding *superseding, const str
 		const struct cell *cell = &birth->cells[i];
 
 		for (size_t j = 0; !e && j < cell->count; j++) {
-			const struct sibling *sibling = &cell->siblings[j];
+			const struct sibling sibling =
+				saved_form(superseding->merged, birth, cell, cell->siblings[j]);
 
-			if (!is_to_keep(superseding, after, cell, sibling))
+			if (!is_to_keep(superseding, after, cell, &sibling))
 				continue;
 			has_any = true;
-			ending.is_uncounted = !is_responsible(superseding, sibling);
+			ending.is_uncounted = !is_responsible(superseding, &sibling);
 			if (is_gone && !ending.is_uncounted)
 				return note_birth(&ending, birth);
-			e = is_gone ? ERR_OK : note_sibling(&ending, birth, cell, sibling);
+			e = is_gone ? ERR_OK : note_sibling(&ending, birth, cell, &sibling);
 		}
 	}
 	return is_gone && has_any ? note_birth(&ending, birth) : e;

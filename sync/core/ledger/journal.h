@@ -76,7 +76,8 @@ struct journal_entry {
 
 bool journal_decode(struct bytes value, struct journal_entry *ret_closed);
 bool journal_entry_is_resent(const struct journal_entry *entry);
-/* Of a value that is no object its type, which is none.  No longer noted, but may be there. */
+/* Whether the entry preserves nothing: the type of a value that is no object, or the marker of a
+ * removal that has not lost (removal.h).  Only earlier releases store such entries. */
 bool journal_entry_is_void(const struct journal_entry *closed);
 
 /* Notes one entry of a revision under a number that nobody has there. */

@@ -38,7 +38,7 @@ static bool is_closed(const struct replay_state *replay, const struct column_id 
 static bool is_choice_closed(const struct replay_state *replay, const struct choice *choice)
 {
 	for (size_t i = 0; i < choice->count; i++)
-		if (!is_closed(replay, choice->id, &choice->rivals[i].sibling->dot))
+		if (!is_closed(replay, choice->rivals[i].id, &choice->rivals[i].sibling->dot))
 			return false;
 	return true;
 }

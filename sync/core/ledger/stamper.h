@@ -64,6 +64,7 @@ struct stamper {
 	bool staged;   /* some of them until more has come: after_cut.h */
 	atomic_bool peer_merges_nodes; /* sync/core/engine/peer/edit_merging.h */
 	int64_t spec_written;	       /* No client has written a spec after this (spec_base.h). */
+	_Atomic int64_t peer_has;      /* for struct write; 0 after a start */
 	atomic_bool has_unread;	       /* ... until this site's apiserver reads them: reads.h */
 	atomic_bool has_due;	       /* objects that were let in are to be deleted: complete.c */
 	_Atomic int64_t written[GROUPS]; /* the newest revision that a client's write was given */

@@ -206,6 +206,7 @@ static enum err write_state(struct stamping *stamping)
 		.closes = stamping->closes,
 		.dot = {identity_self(stamper->identity), row->revision},
 		.stamp = stamping->stamp,
+		.peer_has = atomic_load(&stamper->peer_has),
 	};
 	struct siblings_change change = {
 		.key = row->key, .before = &stamping->known, .after = &stamping->new};

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/merge/choice.h"
 
+#include "sync/core/merge/removal.h"
 #include "sync/core/merge/view.h"
 
 bool column_hides(const struct column_id *whole, const struct column_id *id)
@@ -9,15 +10,33 @@ bool column_hides(const struct column_id *whole, const struct column_id *id)
 	       (bytes_equal(whole->sub, id->sub) ? id->part > PART_WHOLE : !whole->sub.size);
 }
 
+/* Whether an object of this type cannot have the column. */
+static bool is_foreign(const struct object_type *type, const struct column_id *id)
+{
+	return id->part != PART_TYPE && !removal_is_marker(id) &&
+	       id->layout !=
+		       (is(id->field, "metadata") ? type->metadata_layout : type->field_layout);
+}
+
 bool state_is_settled(const struct state *state)
 {
-	for (size_t i = 0; i < state->count; i++) {
-		const struct cell *cells = state->births[i].cells;
+	const struct birth *birth = state->births;
+	struct object_type type;
+	bool has_type = false;
 
-		for (size_t j = 0; j < state->births[i].count; j++)
-			if (cells[j].count > 1 ||
-			    (j && column_hides(&cells[j - 1].id, &cells[j].id)))
+	for (size_t i = 0; state->count == 1 && i < birth->count; i++) {
+		const struct cell *cell = &birth->cells[i];
+
+		if (removal_is_marker(&cell->id)) {
+			if (removal_find_cell(&cell->id, state, birth->uid))
 				return false;
+			continue;
+		}
+		if (cell->id.part == PART_TYPE)
+			has_type = object_type_read(cell->siblings->value, &type);
+		if (cell->count > 1 || (i && column_hides(&cell[-1].id, &cell->id)) ||
+		    (has_type && is_foreign(&type, &cell->id)))
+			return false;
 	}
 	return state->count <= 1;
 }
@@ -38,11 +57,21 @@ bool column_is_account(const struct column_id *id)
 	};
 
 	if (id->part == PART_ORDER || id->part == PART_EMPTY)
-		return true;
+		return !removal_is_marker(id);
 	for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++)
 		if (is_metadata(id, fields[i]))
 			return true;
 	return is_metadata(id, "annotations") && is(id->entry, LAST_APPLIED_ANNOTATION);
+}
+
+bool column_is_observed(const struct column_id *id)
+{
+	return is(id->field, "status");
+}
+
+static bool needs_no_decision(const struct column_id *id)
+{
+	return column_is_account(id) || column_is_observed(id);
 }
 
 static bool say_the_same(const struct choice *choice)
@@ -75,12 +104,13 @@ static bool is_first(const struct state *state, size_t at)
 	return true;
 }
 
-/* What tells two objects apart that say the same. */
+/* The columns in which two objects with the same content can differ. */
 static bool is_identity(const struct column_id *id)
 {
-	return is_metadata(id, "uid") || is_metadata(id, "creationTimestamp") ||
-	       is_metadata(id, "resourceVersion") || is_metadata(id, "generation") ||
-	       is_metadata(id, "managedFields") || (is_metadata(id, "") && id->part == PART_ORDER);
+	return column_is_observed(id) || removal_is_marker(id) || is_metadata(id, "uid") ||
+	       is_metadata(id, "creationTimestamp") || is_metadata(id, "resourceVersion") ||
+	       is_metadata(id, "generation") || is_metadata(id, "managedFields") ||
+	       (is_metadata(id, "") && id->part == PART_ORDER);
 }
 
 static size_t skip_identity(const struct view *view, size_t at)
@@ -183,7 +213,8 @@ static bool add_if_absent(const struct view *view, const struct sibling *version
 	if (!absent)
 		return false;
 	*absent = (struct sibling){.dot = version->dot, .stamp = version->stamp};
-	add_rival(choice, (struct rival){absent, has_won ? CHOICE_SHOWN : CHOICE_TYPE, true});
+	add_rival(choice,
+		  (struct rival){absent, has_won ? CHOICE_SHOWN : CHOICE_TYPE, true, choice->id});
 	return true;
 }
 
@@ -214,7 +245,7 @@ static bool is_of_a_version(const struct view *view, const struct choice *choice
 static bool fill(const struct view *view, size_t from, size_t to, struct choice *choice)
 {
 	const struct sibling *shown = shown_of(view, choice->id);
-	size_t count = 1 + view->type.hidden_count;
+	size_t count = 2 + view->type.hidden_count;
 
 	for (size_t i = from; i < to; i++)
 		count += view->pool[i]->count;
@@ -223,7 +254,7 @@ static bool fill(const struct view *view, size_t from, size_t to, struct choice 
 		return false;
 	for (size_t i = from; i < to; i++)
 		for (size_t j = 0; j < view->pool[i]->count; j++) {
-			struct rival rival = {.sibling = &view->pool[i]->siblings[j]};
+			struct rival rival = {&view->pool[i]->siblings[j], .id = choice->id};
 
 			if (rival.sibling != shown)
 				rival.reason = reason_of(view, choice->id, rival.sibling, shown);
@@ -231,43 +262,104 @@ static bool fill(const struct view *view, size_t from, size_t to, struct choice 
 		}
 	if (choice->is_atomic && is_of_a_version(view, choice) && !add_absences(view, choice))
 		return false;
-	choice->quiet = column_is_account(choice->id) || say_the_same(choice);
+	choice->quiet = needs_no_decision(choice->id) || say_the_same(choice);
 	return true;
 }
 
-static void hide_rivals(struct choice *choice)
+static void hide_rivals(struct choice *choice, enum choice_reason reason)
 {
-	for (size_t i = 0; i < choice->count; i++)
-		choice->rivals[i].reason = CHOICE_WHOLE;
-	choice->quiet = column_is_account(choice->id);
+	for (size_t i = 0; i < choice->count; i++) {
+		choice->rivals[i].reason = reason;
+		choice->rivals[i].is_absent = reason == CHOICE_REMOVED;
+	}
+	choice->quiet = needs_no_decision(choice->id);
 }
 
-static enum err list_choices(const struct view *view, struct choices *choices)
+/* Adds the effective value of the field to a choice whose cell has a foreign layout or a marker. */
+static void add_effective(const struct view *view, const struct object_type *type,
+			  struct column_id wanted, struct choice *choice)
 {
-	const struct column_id *whole = NULL; /* the last undivided field that is shown */
+	const struct column *column;
 
+	wanted.layout = is(wanted.field, "metadata") ? type->metadata_layout : type->field_layout;
+	column = column_id_find(view->columns, view->count, sizeof(*column), &wanted);
+	if (!column)
+		return;
+	add_rival(choice, (struct rival){view->shown[column - view->columns], .id = &column->id});
+	choice->quiet |= say_the_same(choice);
+}
+
+struct choice_search {
+	const struct view *view;
+	const struct state *state;
+	struct bytes uid;
+	struct object_type type;
+	bool has_type;
+	const struct column_id *whole; /* the last undivided field that is effective */
+};
+
+/* Why no sibling of the column can be effective.  CHOICE_SHOWN: one of them can. */
+static enum choice_reason find_obstacle(struct choice_search *search, const struct column_id *id)
+{
+	if (removal_is_marker(id))
+		return CHOICE_REMOVED;
+	if (view_lead(search->view, id) == &search->view->type)
+		return CHOICE_SHOWN;
+	if (search->has_type && is_foreign(&search->type, id))
+		return CHOICE_LAYOUT;
+	if (search->whole && column_hides(search->whole, id))
+		return CHOICE_WHOLE;
+	if (id->part == PART_WHOLE && shown_of(search->view, id))
+		search->whole = id;
+	return CHOICE_SHOWN;
+}
+
+/* The cells [from, to) of the pool are one column. */
+static enum err add_choice(struct choice_search *search, size_t from, size_t to,
+			   struct choices *choices)
+{
+	const struct view *view = search->view;
+	const struct column_id *id = &view->pool[from]->id;
+	enum choice_reason obstacle = find_obstacle(search, id);
+	bool is_atomic = view_lead(view, id) == &view->type;
+	const struct cell *opposed = obstacle == CHOICE_REMOVED
+					     ? removal_find_cell(id, search->state, search->uid)
+					     : NULL;
+	struct choice *choice = &choices->list[choices->count];
+
+	if (obstacle == CHOICE_REMOVED && (!opposed || !shown_of(view, &opposed->id)))
+		return ERR_OK;
+	if (!obstacle && !is_atomic && to == from + 1 && view->pool[from]->count < 2)
+		return ERR_OK;
+	*choice = (struct choice){.id = id, .is_atomic = is_atomic && !obstacle};
+	choices->count++;
+	if (!fill(view, from, to, choice))
+		return fault(ERR_NOMEM, "the siblings of a column");
+	if (obstacle)
+		hide_rivals(choice, obstacle);
+	if (search->has_type && (opposed || obstacle == CHOICE_LAYOUT))
+		add_effective(view, &search->type, opposed ? opposed->id : *id, choice);
+	return ERR_OK;
+}
+
+static enum err list_choices(const struct view *view, const struct state *state,
+			     struct choices *choices)
+{
+	struct choice_search search = {view, state, .uid = choices->shown->uid};
+	enum err e = ERR_OK;
+
+	search.has_type =
+		view->type.shown && object_type_read(view->type.shown->value, &search.type);
 	choices->list = arena_calloc(view->arena, view->pool_count + 1, sizeof(*choices->list));
 	if (!choices->list)
 		return fault(ERR_NOMEM, "choices of %zu columns", view->pool_count);
-	for (size_t from = 0, to; from < view->pool_count; from = to) {
-		const struct column_id *id = &view->pool[from]->id;
-		bool is_atomic = view_lead(view, id) == &view->type;
-		bool is_hidden = !is_atomic && whole && column_hides(whole, id);
-
-		if (!is_hidden && id->part == PART_WHOLE && shown_of(view, id))
-			whole = id;
-		for (to = from + 1;
-		     to < view->pool_count && column_id_equal(&view->pool[to]->id, id);)
+	for (size_t from = 0, to; !e && from < view->pool_count; from = to) {
+		for (to = from + 1; to < view->pool_count &&
+				    column_id_equal(&view->pool[to]->id, &view->pool[from]->id);)
 			to++;
-		if (to == from + 1 && view->pool[from]->count < 2 && !is_atomic && !is_hidden)
-			continue;
-		choices->list[choices->count] = (struct choice){.id = id, .is_atomic = is_atomic};
-		if (!fill(view, from, to, &choices->list[choices->count++]))
-			return fault(ERR_NOMEM, "the siblings of a column");
-		if (is_hidden)
-			hide_rivals(&choices->list[choices->count - 1]);
+		e = add_choice(&search, from, to, choices);
 	}
-	return ERR_OK;
+	return e;
 }
 
 enum err state_choices(const struct state *state, const struct policy *policy, struct arena *arena,
@@ -287,7 +379,7 @@ enum err state_choices(const struct state *state, const struct policy *policy, s
 	if (e)
 		return e;
 	choices.facts = view.judge.facts;
-	e = list_choices(&view, &choices);
+	e = list_choices(&view, state, &choices);
 	if (!e)
 		*ret_choices = choices;
 	return e;

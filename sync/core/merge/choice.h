@@ -9,6 +9,10 @@
  * A map that is unsorted or very large is one column, which hides the entries that another write
  * has changed.  Each of those is a choice in which no rival is shown.
  *
+ * So is a value in another storage version or encoding than the effective one, and a removal that a
+ * concurrent change opposes (removal.h).  The first rival of these is the effective value of the
+ * field, if there is one.  A difference in the status is always quiet.
+ *
  * An atomic object wins as a whole, so a column that only some of its versions have is a choice
  * too: it was added or removed by a write that may have lost.
  *
@@ -26,20 +30,23 @@
 /* Why a sibling is not shown; what decided between it and the one that is. */
 enum choice_reason {
 	CHOICE_SHOWN,
-	CHOICE_ORDER,  /* the column's own order: the earlier deletion, immutable stays true */
-	CHOICE_RANK,   /* the rules rank its writer lower */
-	CHOICE_STAMP,  /* it was written earlier */
-	CHOICE_NUMBER, /* at the same time: the site's number is smaller */
-	CHOICE_SPEC,   /* it was written together with a spec that is not shown */
-	CHOICE_TYPE,   /* of an atomic object: written together with a type that is not shown */
-	CHOICE_OWNER,  /* another write's controller is shown */
-	CHOICE_WHOLE,  /* another write has stored the whole field in one column */
+	CHOICE_ORDER,	/* the column's own order: the earlier deletion, immutable stays true */
+	CHOICE_RANK,	/* the rules rank its writer lower */
+	CHOICE_STAMP,	/* it was written earlier */
+	CHOICE_NUMBER,	/* at the same time: the site's number is smaller */
+	CHOICE_SPEC,	/* it was written together with a spec that is not shown */
+	CHOICE_TYPE,	/* of an atomic object: written together with a type that is not shown */
+	CHOICE_OWNER,	/* another write's controller is shown */
+	CHOICE_WHOLE,	/* another write has stored the whole field in one column */
+	CHOICE_LAYOUT,	/* another write has stored the object in another version or encoding */
+	CHOICE_REMOVED, /* it is a removal, and another write has changed the field */
 };
 
 struct rival {
 	const struct sibling *sibling;
 	enum choice_reason reason;
-	bool is_absent; /* This write lacks the column, and the sibling has no value. */
+	bool is_absent;		    /* This write lacks the column, and the sibling has no value. */
+	const struct column_id *id; /* of the cell that has the sibling */
 };
 
 struct choice {
@@ -65,10 +72,13 @@ enum err state_choices(const struct state *state, const struct policy *policy, s
 /* What apiservers write beside what somebody wanted. */
 bool column_is_account(const struct column_id *id);
 
+/* What the site's controllers and kubelets report: the status. */
+bool column_is_observed(const struct column_id *id);
+
 /* Whether `whole` is an undivided field, and `id` a part of that field.  Parts sort after it. */
 bool column_hides(const struct column_id *whole, const struct column_id *id);
 
-/* One birth, one value each: nothing was to choose. */
+/* Whether there is nothing to choose: one birth, with one effective value in each cell. */
 bool state_is_settled(const struct state *state);
 
 /* Whether the choices are a conflict that somebody should look at. */

@@ -3,6 +3,7 @@
 
 #include "sync/core/merge/choice.h"
 #include "sync/core/merge/effect.h"
+#include "sync/core/merge/removal.h"
 
 enum { BEFORE, HERE, THERE, SIDES };
 
@@ -115,9 +116,25 @@ static void note_lost(const struct three_way_state *merging, int side, const str
 	}
 }
 
+/* A removal loses if the result still has the field. */
+static void note_lost_removals(const struct three_way_state *merging, int side,
+			       const struct object *shown, struct three_way_merged *merged)
+{
+	const struct birth *birth = merging->states[side].births;
+
+	for (size_t i = 0; birth && bytes_equal(birth->uid, shown->uid) && i < birth->count; i++) {
+		const struct column_id *id = &birth->cells[i].id;
+
+		if (removal_is_marker(id) && removal_find_column(id, shown))
+			merged->lost[merged->lost_count++] = (struct three_way_lost){
+				side == THERE, birth->uid, {*id, REMOVAL_LOST}};
+	}
+}
+
 static enum err find_lost(struct three_way_state *merging, struct three_way_merged *merged)
 {
-	size_t count = merging->objects[HERE].count + merging->objects[THERE].count;
+	size_t count = merging->objects[HERE].count + merging->objects[THERE].count +
+		       2 * merging->objects[BEFORE].count;
 	const struct object *shown = NULL;
 	struct object object;
 
@@ -133,6 +150,8 @@ static enum err find_lost(struct three_way_state *merging, struct three_way_merg
 		return fault(ERR_NOMEM, "%zu fields that lost a conflict", count);
 	note_lost(merging, HERE, shown, merged);
 	note_lost(merging, THERE, shown, merged);
+	for (int side = HERE; shown && side <= THERE; side++)
+		note_lost_removals(merging, side, shown, merged);
 	return ERR_OK;
 }
 

@@ -102,6 +102,8 @@ struct write_closes {
 	size_t count;
 };
 
+bool write_closes_column(const struct write_closes *closes, const struct column_id *id);
+
 struct write {
 	const struct state *old;
 	struct bytes old_value; /* visible before; counts where old_present */
@@ -114,11 +116,15 @@ struct write {
 	const struct write_closes *closes; /* or NULL */
 	struct dot dot;
 	hlc_stamp stamp;
+	/* The peer had this writer's revisions up to here, and everything that the peer wrote before
+	 * has arrived.  0: unknown (removal.h). */
+	int64_t peer_has;
 };
 
 /* The state after a write by a client that saw old_value: columns that differ are superseded with
- * all their siblings, the others stay as they are.  The new state's visible value is the written
- * one: what an apiserver got acknowledged can be read.  ret_state is not the old one. */
+ * all their siblings, the others stay as they are, and removed ones get markers (removal.h).  The
+ * new state's visible value is the written one, so an API server can read what it has written.
+ * ret_state is not the old state. */
 enum err state_write(const struct write *write, const struct policy *policy, struct arena *arena,
 		     struct state *ret_state);
 

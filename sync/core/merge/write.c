@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/core/codec/tied.h"
 #include "sync/core/merge/meta_form.h"
+#include "sync/core/merge/removal.h"
 #include "sync/core/merge/view.h"
 
 struct writing {
@@ -26,13 +28,22 @@ static const struct birth *only_birth(const struct writing *writing)
 	return found;
 }
 
-/* The old cell where the client left the column as it saw it, else none. */
+static bool has_changed_partner(const struct object *old, const struct object *new,
+				const struct column_id *id)
+{
+	const struct column *partner = tied_partner(new, id);
+
+	return partner && !object_has(old, &partner->id, partner->bytes);
+}
+
+/* Returns the old cell if the client has changed neither the column nor one that is tied to it. */
 static const struct cell *kept_cell(struct writing *writing, const struct birth *birth,
 				    const struct column *column)
 {
 	const struct cell *cell;
 
-	if (!object_has(&writing->old, &column->id, column->bytes))
+	if (!object_has(&writing->old, &column->id, column->bytes) ||
+	    has_changed_partner(&writing->old, &writing->new, &column->id))
 		return NULL;
 	cell = birth_cell(birth, &column->id);
 	if (cell && (cell->count != 1 || !bytes_equal(cell->siblings[0].value, column->bytes)))
@@ -91,7 +102,7 @@ static enum extent extent_of(const struct writing *writing, const struct policy 
 	return has_columns_of(old, new, "spec", "") ? EXTENT_CHANGED : EXTENT_SPEC;
 }
 
-static bool is_closed(const struct write_closes *closes, const struct column_id *id)
+bool write_closes_column(const struct write_closes *closes, const struct column_id *id)
 {
 	for (size_t i = 0; closes && i < closes->count; i++)
 		if (column_id_equal(closes->columns[i], id))
@@ -116,7 +127,8 @@ static enum err update(struct writing *writing, const struct birth *birth, enum 
 		const struct column *column = &writing->new.columns[i];
 		const struct cell *kept = NULL;
 
-		if (may_keep(extent, &column->id) && !is_closed(write->closes, &column->id))
+		if (may_keep(extent, &column->id) &&
+		    !write_closes_column(write->closes, &column->id))
 			kept = kept_cell(writing, birth, column);
 
 		if (kept)
@@ -136,12 +148,45 @@ static enum err shows(const struct writing *writing, const struct policy *policy
 	return e;
 }
 
+/* The versions of an atomic object show by themselves which fields they lack. */
+static enum err add_markers(const struct writing *writing, const struct policy *policy,
+			    struct state *state)
+{
+	if (policy->atomic && !policy->writes_fields)
+		return ERR_OK;
+	return removal_add_markers(writing->write,
+				   (const struct object *[]){&writing->old, &writing->new},
+				   writing->arena, state);
+}
+
+static enum err write_cells(struct writing *writing, const struct policy *policy,
+			    struct state *ret_state)
+{
+	const struct write *write = writing->write;
+	const struct birth *birth = only_birth(writing);
+	bool shown = true;
+	enum err e;
+
+	if (!birth || policy->update_wins || (write->closes && write->closes->birth)) {
+		e = state_create(&writing->new, &write->dot, write->stamp, writing->arena,
+				 ret_state);
+		return e ? e : add_markers(writing, policy, ret_state);
+	}
+	e = update(writing, birth, extent_of(writing, policy, birth), ret_state);
+	if (!e)
+		e = add_markers(writing, policy, ret_state);
+	if (!e && !writing->plain)
+		e = shows(writing, policy, ret_state, &shown);
+	if (e || shown)
+		return e;
+	e = update(writing, birth, EXTENT_EVERYTHING, ret_state);
+	return e ? e : add_markers(writing, policy, ret_state);
+}
+
 enum err state_write(const struct write *write, const struct policy *policy, struct arena *arena,
 		     struct state *ret_state)
 {
 	struct writing writing = {.write = write, .arena = arena};
-	const struct birth *birth;
-	bool shown = true;
 	enum err e = ERR_OK;
 
 	*ret_state = (struct state){0};
@@ -153,23 +198,16 @@ enum err state_write(const struct write *write, const struct policy *policy, str
 				&writing.old);
 	if (e)
 		return e;
-	birth = only_birth(&writing);
-	if (!write->old_present || !birth || policy->update_wins ||
-	    (write->closes && write->closes->birth) ||
-	    !bytes_equal(writing.old.uid, writing.new.uid))
+	if (!write->old_present || !bytes_equal(writing.old.uid, writing.new.uid))
 		return state_create(&writing.new, &write->dot, write->stamp, arena, ret_state);
-	e = update(&writing, birth, extent_of(&writing, policy, birth), ret_state);
-	if (!e && !writing.plain)
-		e = shows(&writing, policy, ret_state, &shown);
-	if (!e && !shown)
-		e = update(&writing, birth, EXTENT_EVERYTHING, ret_state);
-	return e;
+	return write_cells(&writing, policy, ret_state);
 }
 
 /* --- from meta to meta ------------------------------------------------------------------------ */
 
-/* A column that the client left as it saw it keeps its write; all others are of this one. */
-static void write_authors(const struct write *write, struct authors *authors, uint32_t *ret_of)
+/* An unchanged column keeps its write, and all others get this one.  Returns false if the write
+ * needs a marker or changes a tied entry. */
+static bool write_authors(const struct write *write, struct authors *authors, uint32_t *ret_of)
 {
 	const struct object *old = write->old_object, *new = write->object;
 	uint32_t this = (uint32_t)authors->write_count++;
@@ -182,12 +220,20 @@ static void write_authors(const struct write *write, struct authors *authors, ui
 
 		while (at < old->count &&
 		       (order = column_id_compare(&old->columns[at].id, &column->id)) < 0)
-			at++;
+			if (removal_is_recorded(&old->columns[at++].id))
+				return false;
 		ret_of[i] = !order && bytes_equal(old->columns[at].bytes, column->bytes)
 				    ? authors->of[at]
 				    : this;
+		at += !order;
+		if (ret_of[i] == this && tied_partner(new, &column->id))
+			return false;
 	}
+	for (; at < old->count; at++)
+		if (removal_is_recorded(&old->columns[at].id))
+			return false;
 	authors->of = ret_of;
+	return true;
 }
 
 enum err meta_write(const struct write *write, const struct policy *policy, struct bytes old_meta,
@@ -205,6 +251,7 @@ enum err meta_write(const struct write *write, const struct policy *policy, stru
 	of = arena_alloc(arena, write->object->count * sizeof(*of));
 	if (!of)
 		return fault(ERR_NOMEM, "who wrote %zu columns", write->object->count);
-	write_authors(write, &authors, of);
+	if (!write_authors(write, &authors, of))
+		return ERR_OK;
 	return authors_encode(&authors, write->object, arena, ret_meta);
 }

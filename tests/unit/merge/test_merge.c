@@ -3,6 +3,7 @@
  * knows no contexts: it keeps a list of all values ever written and, for each write, which of them
  * it took away. */
 #include "sync/core/merge/meta.h"
+#include "sync/core/merge/removal.h"
 #include "sync/core/merge/visible.h"
 #include "tests/unit/sync/fake_object.h"
 
@@ -277,15 +278,18 @@ static void oracle_write_all(struct world *world, unsigned site, const struct st
 		world->item_count--;
 	world->knows[site][event] = true;
 	for (size_t i = 0; i < birth->count; i++)
-		add_item(world, event, birth_event, birth->uid,
-			 &(struct column){birth->cells[i].id, birth->cells[i].siblings[0].value});
+		if (!removal_is_marker(&birth->cells[i].id))
+			add_item(world, event, birth_event, birth->uid,
+				 &(struct column){birth->cells[i].id,
+						  birth->cells[i].siblings[0].value});
 }
 
 static bool all_by(const struct state *state, const struct dot *dot)
 {
 	for (size_t i = 0; state->count == 1 && i < state->births[0].count; i++)
-		if (state->births[0].cells[i].count != 1 ||
-		    !dot_equal(&state->births[0].cells[i].siblings[0].dot, dot))
+		if (!removal_is_marker(&state->births[0].cells[i].id) &&
+		    (state->births[0].cells[i].count != 1 ||
+		     !dot_equal(&state->births[0].cells[i].siblings[0].dot, dot)))
 			return false;
 	return state->count == 1 && !dot_equal(&state->births[0].dot, dot);
 }
@@ -421,6 +425,18 @@ static void assert_found(const struct world *world, unsigned site, const struct 
 	fail_msg("site %u has a value that the oracle has not", site);
 }
 
+/* Returns the number of values.  A marker has none. */
+static size_t check_cell(const struct world *world, unsigned site, const struct birth *birth,
+			 const struct cell *cell)
+{
+	for (size_t i = 0; i < cell->count; i++)
+		if (removal_is_marker(&cell->id))
+			assert_int_equal(cell->siblings[i].value.size, 0);
+		else
+			assert_found(world, site, birth, cell, &cell->siblings[i]);
+	return removal_is_marker(&cell->id) ? 0 : cell->count;
+}
+
 static void check_site(const struct world *world, unsigned site)
 {
 	const struct state *state = &world->states[site];
@@ -428,10 +444,8 @@ static void check_site(const struct world *world, unsigned site)
 
 	for (size_t i = 0; i < state->count; i++)
 		for (size_t j = 0; j < state->births[i].count; j++)
-			for (size_t k = 0; k < state->births[i].cells[j].count; k++, siblings++)
-				assert_found(world, site, &state->births[i],
-					     &state->births[i].cells[j],
-					     &state->births[i].cells[j].siblings[k]);
+			siblings += check_cell(world, site, &state->births[i],
+					       &state->births[i].cells[j]);
 	for (unsigned n = 0; n < world->item_count; n++)
 		expected += alive(world, site, n) &&
 			    birth_alive(world, site, world->items[n].birth_event);

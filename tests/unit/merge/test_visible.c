@@ -269,10 +269,17 @@ static void test_two_objects_of_one_name_are_a_conflict(void **state)
 	put(small, 0, 3, NULL);
 	meet(small);
 	put(small, 0, 4, TWIN("u", "2026-01-02T00:00:00Z", "", ",\"spec\":1"));
-	put(small, 1, 5, TWIN("v", "2026-01-01T00:00:00Z", "", ",\"spec\":1,\"status\":1"));
+	put(small, 1, 5, TWIN("v", "2026-01-01T00:00:00Z", "", ",\"rules\":1,\"spec\":1"));
 	meet(small);
 	assert_int_equal(identity_of(small, 0).uids, 2);
 	assert_false(identity_of(small, 0).adopted);
+	/* The status is no part of the content. */
+	put(small, 0, 6, NULL);
+	meet(small);
+	put(small, 0, 7, TWIN("u", "2026-01-02T00:00:00Z", "", ",\"spec\":1"));
+	put(small, 1, 8, TWIN("v", "2026-01-01T00:00:00Z", "", ",\"spec\":1,\"status\":1"));
+	meet(small);
+	assert_true(identity_of(small, 0).adopted);
 }
 
 #define SMALL(test) cmocka_unit_test_setup_teardown(test, setup, teardown)

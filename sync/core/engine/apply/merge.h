@@ -57,6 +57,7 @@ struct merge {
 	int64_t sender_revision;
 	int64_t first; /* revisions written; first > last: none */
 	int64_t last;
+	int64_t peer_has; /* for the stamper, once the merge is durable; 0: unchanged */
 	struct merge_counts counts;
 	struct reserve_tally tally;
 	struct arena *job_arena; /* of what outlives the job's run */

@@ -76,7 +76,10 @@ static enum err end_at_site(struct merge *merge, bool is_complete)
 
 enum err merge_end(struct merge *merge, bool is_complete)
 {
+	struct actor self = identity_self(merge->engine->stamper->identity);
 	enum err e = reserve_charge(merge);
 
+	if (is_complete && merge->group == GROUP_CORE)
+		merge->peer_has = vector_last(merge->sender, &self);
 	return e ? e : end_at_site(merge, is_complete);
 }

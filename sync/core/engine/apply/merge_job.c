@@ -208,6 +208,8 @@ enum err merge_job_finish(struct merge_job *job, enum err e)
 	record = peer_record_of(engine, &job->record.site);
 	assert(record);
 	peer_record_take(record, &job->record);
+	if (merge->peer_has)
+		atomic_store(&engine->stamper->peer_has, merge->peer_has);
 	reserve_note_merged(merge);
 	report_notices(engine, job->job.peer, merge);
 	if (job->job.peer && merge->session && merge->counts.mismatches)

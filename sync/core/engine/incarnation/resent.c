@@ -3,6 +3,7 @@
 
 #include "sync/core/ledger/journal.h"
 #include "sync/core/merge/choice.h"
+#include "sync/core/merge/removal.h"
 
 struct resent_search {
 	struct ending journal;
@@ -58,6 +59,7 @@ static enum err search_birth(struct resent_search *search, const struct birth *b
 		for (size_t j = 0; !e && j < cell->count; j++)
 			if (search->is_doubted(context, &cell->siblings[j].dot) &&
 			    cell->id.part != PART_TYPE && !column_is_account(&cell->id) &&
+			    !removal_is_marker(&cell->id) &&
 			    !has_field(search->old, birth->uid, &cell->id))
 				e = note(search, birth->uid, &cell->id, &cell->siblings[j]);
 	}
