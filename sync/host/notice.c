@@ -47,6 +47,7 @@ static const char *const texts[NOTICE_KINDS] = {
 		"sync: the conflict journal is full; dropped values of its largest keys",
 	[NOTICE_DELETED_DROPPED] = "sync: dropping deleted objects early, for lack of space",
 	[NOTICE_MISMATCH] = "sync: a key differs at the peer because a database is damaged",
+	[NOTICE_COMBINED] = "sync: combined the concurrent changes of the site and its twin",
 };
 
 /* The switch has no default, so the compiler reports a new kind, which also needs a text. */
@@ -58,6 +59,7 @@ static enum log_level level_of(enum notice_kind kind)
 	case NOTICE_BASE_UNKNOWN:
 		return LOG_DEBUG;
 	case NOTICE_PEER_READY:
+	case NOTICE_COMBINED:
 	case NOTICE_SESSION_DONE:
 	case NOTICE_SESSION_BROKEN:
 	case NOTICE_BARRIER:

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* conflicts_explain.c - who wins each column, why, and what would change it. */
+#include "sync/core/engine/combine/combiner.h"
 #include "sync/core/merge/removal.h"
 #include "sync/inspect/internal.h"
 
@@ -243,6 +244,17 @@ static void tell_objects(struct reply *reply, const struct choices *choices)
 				      "conflicts show KEY --full`.");
 }
 
+static void tell_combination(struct reply *reply, const struct key_report *report)
+{
+	struct inspect *inspect = reply->inspect;
+	struct bytes why;
+
+	if (!reply_error(reply, combiner_explain(inspect->config.engine, &inspect->reader, report,
+						 &reply->arena, &why)) &&
+	    why.size)
+		out_bytes(&reply->out, "not-combined", why);
+}
+
 static void tell(struct reply *reply, const struct key_report *report,
 		 const struct choices *choices)
 {
@@ -266,6 +278,7 @@ static void tell(struct reply *reply, const struct key_report *report,
 		if (!choices->list[i].quiet)
 			tell_choice(reply, report, choices, &choices->list[i]);
 	out_end(out);
+	tell_combination(reply, report);
 	tell_changes(reply, report, choices);
 }
 

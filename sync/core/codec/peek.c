@@ -63,6 +63,7 @@ enum err peek_column(const struct peek *peek, const struct column *column, struc
 			    : !bytes_equal(item->name, bytes_of_string(peek->name)))
 			continue;
 		ret_peeked->found = true;
+		ret_peeked->value = item->value;
 		ret_peeked->truth = item_is_true(format, item);
 		if (!format->read_text(item->value, &ret_peeked->text))
 			ret_peeked->text = bytes_of(NULL, 0);

@@ -18,8 +18,9 @@ struct peek {
 
 struct peek_value {
 	bool found;
-	bool truth;	   /* a boolean that is true */
-	struct bytes text; /* of a text, as written; else empty */
+	bool truth;	    /* a boolean that is true */
+	struct bytes text;  /* of a text, as written; else empty */
+	struct bytes value; /* as it is stored, without its name; empty for a number in protobuf */
 };
 
 /* The encoding that a metadata column's layout names. */

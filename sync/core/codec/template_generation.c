@@ -4,7 +4,6 @@
 #include "shim/base/slice.h"
 #include "sync/core/codec/format.h"
 #include "sync/core/codec/peek.h"
-#include "sync/core/codec/workload.h"
 #include "sync/core/limits.h"
 
 #include <inttypes.h>
@@ -12,10 +11,12 @@
 
 #define DIGITS_MAX 18 /* The next number still fits into 63 bits. */
 #define ANNOTATIONS 12 /* the field number in ObjectMeta */
+#define TEMPLATE 2     /* and that in DaemonSetSpec */
 
 static const struct column *find_annotation(const struct object *object)
 {
-	if (!slice_is(object->kind, "DaemonSet") || !workload_spec(object))
+	if (!slice_is(object->kind, "DaemonSet") || !slice_is(object->api_version, "apps/v1") ||
+	    (object->format != OBJECT_PROTO && object->format != OBJECT_JSON))
 		return NULL;
 	for (size_t i = 0; i < object->count; i++) {
 		const struct column_id *id = &object->columns[i].id;
@@ -35,6 +36,21 @@ static enum err read_number(const struct object *object, struct arena *arena, in
 	*ret_number = 0;
 	for (size_t i = 0; !e && i < text.size && i < DIGITS_MAX; i++)
 		*ret_number = *ret_number * 10 + (uint8_t)(text.data[i] - '0') % 10;
+	return e;
+}
+
+/* The template is empty if it cannot be read. */
+static enum err read_template(const struct object *object, struct arena *arena,
+			      struct bytes *ret_template)
+{
+	const struct peek peek = {object->format, "template", TEMPLATE};
+	struct peek_value template = {0};
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && i < object->count; i++)
+		if (slice_is(object->columns[i].id.field, "spec"))
+			e = peek_column(&peek, &object->columns[i], arena, &template);
+	*ret_template = template.value;
 	return e;
 }
 
@@ -76,7 +92,7 @@ enum err template_generation_raise(const struct object *before, const struct obj
 	for (int i = 0; !e && i < 2; i++) {
 		e = read_number(objects[i], arena, &numbers[i]);
 		if (!e)
-			e = workload_daemon_template(objects[i], arena, &templates[i]);
+			e = read_template(objects[i], arena, &templates[i]);
 	}
 	if (e ||
 	    (!is_forced && numbers[1] >= numbers[0] + !bytes_equal(templates[0], templates[1])))

@@ -50,6 +50,7 @@ static void engine_pump(struct engine *engine)
 		site_holds_pump(peer);
 	}
 	held_reporter_pump(engine);
+	combiner_pump(engine);
 	ask_pump(engine);
 }
 
@@ -71,6 +72,14 @@ void engine_done(struct engine *engine, struct op *op)
 {
 	job_returned(engine, op);
 	detach_go_on(engine);
+	engine_pump(engine);
+}
+
+void engine_api_answered(struct engine *engine, unsigned status, struct bytes body)
+{
+	if (engine_is_over(engine))
+		return;
+	combiner_answered(engine, status, body);
 	engine_pump(engine);
 }
 
@@ -162,6 +171,7 @@ void engine_tick(struct engine *engine)
 	if (!engine->recovery.may_lack_holds)
 		release_tick(engine);
 	after_cut_tick(engine);
+	combiner_tick(engine);
 	show_tick(engine);
 	overlay_tick(engine);
 	reads_tick(engine);
@@ -408,6 +418,7 @@ void engine_close(struct engine *engine)
 	for (int group = 0; group < GROUPS; group++)
 		revset_fini(&engine->revealed[group].revisions);
 	breaker_fini(&engine->breaker);
+	combiner_fini(&engine->combiner);
 	held_index_free(engine->held_index);
 	chunk_cache_fini(&engine->own_chunks);
 	review_twin_fini(&engine->review.twin);

@@ -12,6 +12,7 @@
 #define SYNC_CORE_ENGINE_INTERNAL_H
 
 #include "sync/core/engine/apply/overlay.h"
+#include "sync/core/engine/combine/combiner.h"
 #include "sync/core/engine/engine.h"
 #include "sync/core/engine/entry.h"
 #include "sync/core/engine/job.h"
@@ -84,6 +85,7 @@ struct engine {
 	int64_t definitions_end; /* above the newest that reads.h looked at; 0: none yet */
 	struct overlay_state overlay;
 	struct review_state review;
+	struct combiner combiner;
 	bool rolls_back; /* A restored backup is to win (rollback.h). */
 	struct cover cover;
 	struct recovery_record recovery;

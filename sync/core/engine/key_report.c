@@ -4,6 +4,7 @@
 #include "sync/core/engine/apply/oversize.h"
 #include "sync/core/engine/gate/ignore.h"
 #include "sync/core/engine/internal.h"
+#include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/mismatch_record.h"
 #include "sync/core/ledger/siblings.h"
 #include "sync/core/ledger/unsendable.h"
@@ -117,13 +118,13 @@ static bool count_held(void *context, struct bytes name, struct bytes value)
 {
 	struct conflict_counts *counts = context;
 	struct held_record held;
+	bool is_decoded = held_record_decode(value, &held);
 
 	(void)name;
-	if (ignore_is_record(value))
+	if (ignore_is_reason(held.why) || combination_is_held(&held))
 		return true;
 	counts->held++;
-	counts->deletes += held_record_decode(value, &held) &&
-			   (held.cause == HELD_BREAKER || held.cause == HELD_GUARDED);
+	counts->deletes += is_decoded && (held.cause == HELD_BREAKER || held.cause == HELD_GUARDED);
 	counts->oversized += oversize_is_held(&held);
 	counts->unsendable += unsendable_is_held(&held);
 	counts->mismatched += mismatch_of(&held) != MISMATCH_NONE;

@@ -150,7 +150,8 @@ void engine_peer_status(const struct engine_peer *peer, struct peer_status *ret_
 		ret_status->has_more |= transfer_is_receiving(peer, group) ||
 					!engine_has(peer->engine, group, &peer->pushes[group].has);
 	}
-	ret_status->is_even = rests && !ret_status->has_more && !ret_status->is_transferring;
+	ret_status->is_even = rests && !ret_status->has_more && !ret_status->is_transferring &&
+			      !peer->engine->combiner.has_holds;
 	for (int group = 0; !rests && group < GROUPS; group++) {
 		int64_t lag = newest_replicated(peer->engine) - peer->pushes[group].acked;
 

@@ -4,7 +4,7 @@
 #include "sync/core/engine/peer/edit_merging.h"
 #include "sync/core/engine/peer/site_rules.h"
 #include "sync/core/engine/resync/readmit.h"
-#include "sync/core/ledger/held_record.h"
+#include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/journal_trim.h"
 
 #include <stdio.h>
@@ -170,7 +170,8 @@ static void prune(struct engine *engine)
 
 static bool load_held(void *context, struct bytes name, struct bytes value)
 {
-	struct stamper *stamper = context;
+	struct engine *engine = context;
+	struct stamper *stamper = engine->stamper;
 	struct held_record held;
 
 	(void)name;
@@ -178,6 +179,8 @@ static bool load_held(void *context, struct bytes name, struct bytes value)
 	if (!held_record_decode(value, &held))
 		return true;
 	stamper->staged |= held.cause == HELD_STAGED;
+	if (combination_is_held(&held))
+		combiner_note_candidates(engine, true);
 	if (held.cause == HELD_UNFIT)
 		atomic_store(&stamper->has_unread, true);
 	return true;
@@ -204,7 +207,10 @@ enum err upkeep_load(struct engine *engine)
 	atomic_store(&engine->stamper->journal_bytes, 0);
 	e = records_scan(&engine->reader, RECORD_JOURNAL, load_entry, engine->stamper);
 	if (!e)
-		e = records_scan(&engine->reader, RECORD_HELD, load_held, engine->stamper);
+		e = records_scan(&engine->reader, RECORD_HELD, load_held, engine);
+	combiner_note_candidates(engine, false);
+	if (!e)
+		e = review_load_status_conflicts(engine);
 	if (!e)
 		e = edit_merging_load(engine);
 	if (!e)

@@ -30,8 +30,9 @@
  *   needs:KEY                   the prerequisites of a guarded deletion (held_record.h)
  *   withdrawn:KEY               protections that have ended here, but not at the peer (withdrawn.h)
  *   stopped:KEY                 a rule change has stopped the replication of the key (show.c)
- *   base:KEY, hub-context       the ancestor of a spec that the site has edited (spec_base.h)
- *   written-behind              at a hub: the newest write of a spec with a held change
+ *   base:KEY, hub-context       the ancestors of the fields that the site has edited (spec_base.h)
+ *   written-behind              at a hub: the newest write of such a field with a held change
+ *   status-is-quiet             old conflicts in the status are closed (status_conflicts.c)
  *   merges-nodes                the peer writes Nodes as delete-wins (edit_merging.h)
  *   deleted-namespaces          those that the twin may still show (deleted_namespaces.h)
  *   former-owners               the owners that objects have lost (former_owners.h)

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/ledger/spec_base.h"
 
-#include "sync/core/codec/workload.h"
+#include "shim/base/slice.h"
+#include "sync/core/codec/managers.h"
 #include "sync/core/ledger/records.h"
+#include "sync/core/merge/combinable.h"
+#include "sync/core/merge/removal.h"
 
 #define CONTEXT_RECORD "hub-context"
 
@@ -13,35 +16,97 @@ static bool take_dot(struct wire *wire, struct dot *ret_dot)
 	return actor_take(wire, &ret_dot->actor) && revision_take(wire, &ret_dot->revision);
 }
 
-enum err spec_base_get(struct space_apply *apply, struct bytes key, struct spec_base *ret_base)
+static bool take_base(struct wire *wire, struct spec_base *base)
 {
-	struct spec_base base = {0};
-	struct bytes value = {0};
-	struct wire wire;
-	bool found;
-	enum err e = space_get_state(apply, record_of_key(RECORD_BASE, key), &found, &value);
+	uint64_t is_void = 0;
+	bool ok;
 
-	wire = wire_of(value);
-	if (e || !found || !actor_take(&wire, &base.hub) || !take_dot(&wire, &base.spec.dot) ||
-	    !take_dot(&wire, &base.first) || !take_dot(&wire, &base.latest) ||
-	    !wire_take_number(&wire, UINT64_MAX, &base.spec.stamp) ||
-	    !wire_take_bytes(&wire, WORKLOAD_SPEC_BYTES_MAX, &base.spec.value))
-		base = (struct spec_base){0};
-	*ret_base = base;
+	*base = (struct spec_base){.field = BYTES_LITERAL("spec")};
+	ok = actor_take(wire, &base->hub) && take_dot(wire, &base->dot) &&
+	     take_dot(wire, &base->first) && take_dot(wire, &base->latest) &&
+	     wire_take_number(wire, UINT64_MAX, &base->stamp) &&
+	     wire_take_bytes(wire, SIZE_MAX, &base->value);
+	if (!ok || !wire_left(wire))
+		return ok;
+	ok = wire_take_bytes(wire, SIZE_MAX, &base->field) &&
+	     revision_take(wire, &base->peer.revision) &&
+	     wire_take_bytes(wire, SIZE_MAX, &base->applier) &&
+	     wire_take_bytes(wire, SIZE_MAX, &base->applied_at) &&
+	     wire_take_bytes(wire, SIZE_MAX, &base->outcome) && wire_take_number(wire, 1, &is_void);
+	base->peer.actor = base->hub;
+	base->is_void = is_void;
+	return ok;
+}
+
+static bool put_base(struct buffer *record, const struct spec_base *base)
+{
+	return actor_put(record, &base->hub) && dot_put(record, &base->dot) &&
+	       dot_put(record, &base->first) && dot_put(record, &base->latest) &&
+	       wire_put_number(record, base->stamp) &&
+	       wire_put_bytes(record, base->is_void ? bytes_of(NULL, 0) : base->value) &&
+	       wire_put_bytes(record, base->field) &&
+	       wire_put_number(record, (uint64_t)base->peer.revision) &&
+	       wire_put_bytes(record, base->applier) && wire_put_bytes(record, base->applied_at) &&
+	       wire_put_bytes(record, base->outcome) && wire_put_number(record, base->is_void);
+}
+
+static void decode(struct bytes record, struct spec_bases *bases)
+{
+	struct wire wire = wire_of(record);
+
+	bases->count = 0;
+	while (wire_left(&wire) && bases->count < SPEC_BASES_MAX &&
+	       take_base(&wire, &bases->list[bases->count]))
+		bases->count++;
+}
+
+struct spec_base *spec_base_find(struct spec_bases *bases, struct bytes field)
+{
+	for (size_t i = 0; i < bases->count; i++)
+		if (bytes_equal(bases->list[i].field, field))
+			return &bases->list[i];
+	return NULL;
+}
+
+enum err spec_base_get(struct space_apply *apply, struct bytes key, struct spec_bases *ret_bases)
+{
+	struct bytes record;
+	bool found;
+	enum err e = space_get_state(apply, record_of_key(RECORD_BASE, key), &found, &record);
+
+	decode(!e && found ? record : bytes_of(NULL, 0), ret_bases);
 	return e;
 }
 
-enum err spec_base_put(struct space_apply *apply, struct bytes key, const struct spec_base *base)
+enum err spec_base_read(struct space_reader *reader, struct bytes key, struct arena *arena,
+			struct spec_bases *ret_bases)
 {
-	struct buffer value = BUFFER_INIT(WORKLOAD_SPEC_BYTES_MAX + KIB);
+	struct bytes record;
+	enum err e = record_get(reader, record_of_key(RECORD_BASE, key), arena, &record);
 
-	if (!base->spec.value.size || base->spec.value.size > WORKLOAD_SPEC_BYTES_MAX)
+	decode(e ? bytes_of(NULL, 0) : record, ret_bases);
+	return e;
+}
+
+enum err spec_base_put(struct space_apply *apply, struct bytes key, const struct spec_bases *bases)
+{
+	struct buffer record = BUFFER_INIT(STATE_VALUE_BYTES_MAX);
+	size_t left = SPEC_BASE_BYTES_MAX;
+	bool fits = true;
+
+	for (size_t i = 0; fits && i < bases->count; i++) {
+		const struct spec_base *base = &bases->list[i];
+		size_t size = base->field.size + base->applier.size + base->applied_at.size +
+			      (base->is_void ? 0 : base->value.size);
+
+		if (size > left)
+			continue;
+		left -= size;
+		fits = put_base(&record, base);
+	}
+	if (fits && !record.size)
 		return space_delete_state(apply, record_of_key(RECORD_BASE, key));
-	return record_put(apply, record_of_key(RECORD_BASE, key), &value,
-			  actor_put(&value, &base->hub) && dot_put(&value, &base->spec.dot) &&
-				  dot_put(&value, &base->first) && dot_put(&value, &base->latest) &&
-				  wire_put_number(&value, base->spec.stamp) &&
-				  wire_put_bytes(&value, base->spec.value));
+	return record_put(apply, record_of_key(RECORD_BASE, key), &record, fits);
 }
 
 /* --- what the hub has received ---------------------------------------------------------------- */
@@ -88,63 +153,159 @@ static enum err find_at_hub(struct space_apply *apply, const struct dot *dot, st
 
 /* --- writes ----------------------------------------------------------------------------------- */
 
-bool spec_base_applies(const struct stamper *stamper, const struct rules_subject *subject)
+/* A valid combination of two grants can allow what neither writer intended, and kedge must not
+ * write Secrets.  The last three kinds change often, and have only atomic lists. */
+static bool is_never_combined(struct bytes resource)
 {
-	return !stamper->config.is_hub && !subject->rule->atomic &&
-	       rules_flow(subject, NULL) == FLOW_BOTH;
+	static const char *const resources[] = {
+		"roles",   "rolebindings",	 "clusterroles",   "clusterrolebindings",
+		"secrets", "services/endpoints", "endpointslices", "controllerrevisions"};
+
+	for (size_t i = 0; i < sizeof(resources) / sizeof(*resources); i++)
+		if (slice_is(resource, resources[i]))
+			return true;
+	return !resource.size;
+}
+
+bool spec_base_is_of_kind(const struct rules_subject *subject)
+{
+	return !subject->rule->atomic && rules_flow(subject, NULL) == FLOW_BOTH &&
+	       !is_never_combined(subject->key.resource);
 }
 
 bool spec_base_is_changed(const struct stamper *stamper, const struct spec_write *write)
 {
-	const struct column *spec = workload_spec(write->objects[1]);
-
-	return spec && spec_base_applies(stamper, write->subject) &&
-	       !object_has(write->objects[0], &spec->id, spec->bytes);
+	return !stamper->config.is_hub &&
+	       combinable_is_changed(write->objects[0], write->objects[1]) &&
+	       spec_base_is_of_kind(write->subject);
 }
 
-/* Returns NULL if the object or its spec has several versions. */
-static const struct sibling *only_spec(const struct state *state, const struct column_id *id)
+/* Finds the version that the client saw, unless the field had different ones.  If both sides had
+ * made the same change, the hub's version is the one that it is known to have. */
+static bool find_replaced(const struct spec_write *write, const struct actor *self,
+			  struct bytes field, struct sibling *ret_version)
 {
-	const struct cell *cell = state->count == 1 ? birth_cell(state->births, id) : NULL;
+	const struct column_id marker = removal_marker_of(&(struct column_id){.field = field});
+	const struct column *seen = removal_find_column(&marker, write->objects[0]);
+	struct field_versions_found old = combinable_versions(write->states[0], field);
 
-	return cell && cell->count == 1 ? cell->siblings : NULL;
+	*ret_version = old.list[old.count == 2 && !actor_compare(&old.list->dot.actor, self)];
+	if (!old.count)
+		ret_version->dot = write->states[0]->births->dot;
+	return !old.differ && old.count <= 2 &&
+	       bytes_equal(ret_version->value, seen ? seen->bytes : bytes_of(NULL, 0));
 }
 
-static enum err replace_spec(struct space_apply *apply, struct bytes key, const struct sibling *old,
-			     const struct dot *dot)
+static enum err note_applier(const struct spec_write *write, struct arena *arena,
+			     struct spec_base *base)
 {
-	struct spec_base base = {.spec = *old, .first = *dot};
-	bool is_at_hub;
-	enum err e = find_at_hub(apply, &old->dot, &base.hub, &is_at_hub);
+	const struct object *old = write->objects[0], *new = write->objects[1];
+	enum err e = ERR_OK;
 
-	if (!e && !is_at_hub)
-		e = spec_base_get(apply, key, &base);
-	if (!is_at_hub && !dot_equal(&base.latest, &old->dot))
-		base.spec.value.size = 0;
-	base.latest = *dot;
-	return e ? e : spec_base_put(apply, key, &base);
+	for (size_t i = 0; !e && !base->applier.size && i < new->count; i++) {
+		const struct column *entry = &new->columns[i], *before;
+		struct bytes times[2] = {0};
+
+		if (!managers_is_applier(&entry->id))
+			continue;
+		before = column_id_find(old->columns, old->count, sizeof(*before), &entry->id);
+		e = managers_time(entry, arena, &times[1]);
+		if (!e && before)
+			e = managers_time(before, arena, &times[0]);
+		if (!bytes_equal(times[0], times[1])) {
+			base->applier = entry->id.entry;
+			base->applied_at = times[0];
+		}
+	}
+	return e;
+}
+
+static enum err note_field(struct stamper *stamper, struct space_apply *apply,
+			   const struct spec_write *write, struct bytes field,
+			   struct spec_bases *bases)
+{
+	const struct dot dot = {identity_self(stamper->identity), write->row->revision};
+	struct spec_base *known = spec_base_find(bases, field), base = {.field = field};
+	struct sibling old;
+	bool is_known = find_replaced(write, &dot.actor, field, &old), is_at_hub = false;
+	bool continues =
+		is_known && known && !known->is_void && dot_equal(&known->latest, &old.dot);
+	enum err e = ERR_OK;
+
+	/* A version of the twin that waits for its combination still needs the older base. */
+	if (is_known && !(continues && write->awaits_combination && known->peer.revision))
+		e = find_at_hub(apply, &old.dot, &base.hub, &is_at_hub);
+	if (is_at_hub) {
+		base.dot = old.dot;
+		base.stamp = old.stamp;
+		base.value = old.value;
+		base.first = dot;
+	} else if (continues) {
+		base = *known;
+	}
+	base.latest = dot;
+	if (known)
+		*known = bases->list[--bases->count];
+	if (e || (!is_at_hub && !continues) || bases->count == SPEC_BASES_MAX)
+		return e;
+	bases->list[bases->count] = base;
+	return note_applier(write, &stamper->arena, &bases->list[bases->count++]);
+}
+
+static bool writes_field(const struct cell *cell, const struct dot *dot)
+{
+	return combinable_is(&cell->id) && cell_has(cell, dot);
+}
+
+static bool writes_any_field(const struct state *state, const struct dot *dot)
+{
+	for (size_t i = 0; i < state->count; i++)
+		for (size_t j = 0; j < state->births[i].count; j++)
+			if (writes_field(&state->births[i].cells[j], dot))
+				return true;
+	return false;
+}
+
+static bool can_have_bases(const struct spec_write *write)
+{
+	const struct state *old = write->states[0], *new = write->states[1];
+
+	return (!write->is_behind || write->awaits_combination) && old->count == 1 &&
+	       new->count == 1 && dot_equal(&old->births->dot, &new->births->dot) &&
+	       write->objects[0]->format ==
+		       write->objects[1]->format &&bytes_equal(write->objects[0]->api_version,
+							       write->objects[1]->api_version);
 }
 
 enum err spec_base_note_write(struct stamper *stamper, struct space_apply *apply,
 			      const struct spec_write *write)
 {
 	const struct stamp_row *row = write->row;
-	const struct column *spec = workload_spec(write->objects[!row->tombstone]);
 	const struct dot dot = {identity_self(stamper->identity), row->revision};
-	const struct sibling *old, *new;
+	const struct birth *birth = write->states[1]->births;
+	struct spec_bases bases;
+	enum err e;
 
-	if (spec && write->is_behind && stamper->config.is_hub)
-		return record_put_number(apply, record_named(SPEC_BASE_BEHIND_RECORD),
-					 row->revision);
-	if (!spec || !spec_base_applies(stamper, write->subject))
+	if (stamper->config.is_hub)
+		return write->is_behind && writes_any_field(write->states[1], &dot)
+			       ? record_put_number(apply, record_named(SPEC_BASE_BEHIND_RECORD),
+						   row->revision)
+			       : ERR_OK;
+	if (write->objects[!row->tombstone]->format == OBJECT_OPAQUE &&
+	    !write->objects[0]->uid.size)
 		return ERR_OK;
-	old = only_spec(write->states[0], &spec->id);
-	new = only_spec(write->states[1], &spec->id);
-	if (new && !dot_equal(&new->dot, &dot))
+	if (!spec_base_is_of_kind(write->subject) ||
+	    (!row->tombstone && row->old_present && !writes_any_field(write->states[1], &dot)))
 		return ERR_OK;
-	stamper->spec_written = row->revision;
-	if (!old || !new || write->is_behind ||
-	    !dot_equal(&write->states[0]->births->dot, &write->states[1]->births->dot))
-		return spec_base_put(apply, row->key, &(struct spec_base){0});
-	return replace_spec(apply, row->key, old, &dot);
+	if (!row->tombstone)
+		stamper->spec_written = row->revision;
+	if (!row->old_present)
+		return ERR_OK;
+	if (!can_have_bases(write))
+		return space_delete_state(apply, record_of_key(RECORD_BASE, row->key));
+	e = spec_base_get(apply, row->key, &bases);
+	for (size_t i = 0; !e && i < birth->count; i++)
+		if (writes_field(&birth->cells[i], &dot))
+			e = note_field(stamper, apply, write, birth->cells[i].id.field, &bases);
+	return e ? e : spec_base_put(apply, row->key, &bases);
 }

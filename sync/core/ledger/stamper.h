@@ -63,7 +63,7 @@ struct stamper {
 	bool has_held; /* keys may be held; never unset, for an op that lets one in may be undone */
 	bool staged;   /* some of them until more has come: after_cut.h */
 	atomic_bool peer_merges_nodes; /* sync/core/engine/peer/edit_merging.h */
-	int64_t spec_written;	       /* No client has written a spec after this (spec_base.h). */
+	int64_t spec_written;	       /* the newest write that can be a base (spec_base.h) */
 	_Atomic int64_t peer_has;      /* for struct write; 0 after a start */
 	atomic_bool has_unread;	       /* ... until this site's apiserver reads them: reads.h */
 	atomic_bool has_due;	       /* objects that were let in are to be deleted: complete.c */

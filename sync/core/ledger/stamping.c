@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* stamping.c - the store's stamping hook, which computes the sync metadata of each client write. */
 #include "shim/base/prefetch.h"
+#include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/deleted_namespaces.h"
 #include "sync/core/ledger/former_owners.h"
 #include "sync/core/ledger/held_record.h"
@@ -11,7 +12,6 @@
 #include "sync/core/ledger/row_meta.h"
 #include "sync/core/ledger/service_token.h"
 #include "sync/core/ledger/siblings.h"
-#include "sync/core/ledger/spec_base.h"
 #include "sync/core/ledger/twin_writes.h"
 #include "sync/core/ledger/unacked.h"
 #include "sync/core/ledger/unsendable.h"
@@ -55,8 +55,9 @@ struct stamping {
 	/* The previous value and the written value, both without an overlay. */
 	struct bare_row seen;
 	struct bare_row written;
-	bool is_overlaid; /* the overlay remains after this write */
-	bool was_there;	  /* the key existed, and peers could know it */
+	bool is_overlaid;		      /* the overlay remains after this write */
+	bool was_there;			      /* the key existed, and peers could know it */
+	struct combination_write combination; /* It has a ticket only for such a write. */
 };
 
 /* Another core wrote the new value, and splitting begins at both of its ends. */
@@ -184,8 +185,9 @@ static struct spec_write spec_write_of(const struct stamping *stamping)
 		.row = stamping->row,
 		.subject = &stamping->policy.subject,
 		.objects = {&stamping->old_object, &stamping->object},
-		.states = {&stamping->known, &stamping->new},
+		.states = {&stamping->old, &stamping->new},
 		.is_behind = stamping->held.why.size,
+		.awaits_combination = combination_is_held(&stamping->held),
 	};
 }
 
@@ -357,6 +359,52 @@ static enum err set_aside(struct stamping *stamping, struct bytes *ret_meta)
 	return e ? e : encode_row(stamping, ret_meta);
 }
 
+static struct bytes find_ticket(const struct stamping *stamping)
+{
+	const struct stamp_row *row = stamping->row;
+
+	if (stamping->stamper->config.is_hub || !row->stored_value || !row->old_present)
+		return bytes_of(NULL, 0);
+	return combination_ticket_of(&stamping->old_object, &stamping->object);
+}
+
+static enum err accept_combination(struct stamping *stamping)
+{
+	struct combination_write *write = &stamping->combination;
+	enum err e;
+
+	*write = (struct combination_write){*stamping->row,    &stamping->policy.policy,
+					    &stamping->object, write->ticket,
+					    stamping->stamp,   stamping->old};
+	e = combination_accept(stamping->stamper, stamping->apply, write);
+	if (e)
+		return e;
+	stamping->row = &write->row;
+	stamping->old = write->state;
+	*write->row.stored_value = write->row.value;
+	return split_values(stamping);
+}
+
+/* Handles any write, with the key's whole state. */
+static enum err write_general(struct stamping *stamping, struct bytes *ret_meta)
+{
+	enum err e = old_state(stamping);
+
+	if (!e && is_unsendable(stamping) && state_weight(&stamping->old) <= STATE_WEIGHT_MAX)
+		return set_aside(stamping, ret_meta);
+	if (!e && stamping->combination.ticket.size)
+		e = accept_combination(stamping);
+	if (!e)
+		e = find_view(stamping);
+	if (!e)
+		e = lift_overlay(stamping);
+	if (!e)
+		e = keep_token(stamping);
+	if (!e)
+		e = write_state(stamping);
+	return e ? e : encode_row(stamping, ret_meta);
+}
+
 enum err stamper_decide(struct stamper *stamper, struct space_apply *apply,
 			const struct stamp_row *row, const struct write_closes *closes,
 			struct bytes *ret_meta)
@@ -388,22 +436,10 @@ enum err stamper_decide(struct stamper *stamper, struct space_apply *apply,
 	if (!e && row->tombstone && row->old_present)
 		e = deleted_note(stamper, apply, row->key, row->old_value, true);
 	*ret_meta = bytes_of(NULL, 0);
-	if (!e && !is_unsendable(&stamping))
+	stamping.combination.ticket = find_ticket(&stamping);
+	if (!e && !is_unsendable(&stamping) && !stamping.combination.ticket.size)
 		e = write_meta(&stamping, ret_meta);
-	if (e || ret_meta->size)
-		return e;
-	e = old_state(&stamping);
-	if (!e && is_unsendable(&stamping) && state_weight(&stamping.old) <= STATE_WEIGHT_MAX)
-		return set_aside(&stamping, ret_meta);
-	if (!e)
-		e = find_view(&stamping);
-	if (!e)
-		e = lift_overlay(&stamping);
-	if (!e)
-		e = keep_token(&stamping);
-	if (!e)
-		e = write_state(&stamping);
-	return e ? e : encode_row(&stamping, ret_meta);
+	return e || ret_meta->size ? e : write_general(&stamping, ret_meta);
 }
 
 enum err stamper_write(struct stamper *stamper, struct apply *store, const struct stamp_row *row,

@@ -580,11 +580,11 @@ static bool client_done;
 
 static void on_client_done(struct op *op)
 {
-	assert_int_equal(op->err, ERR_OK);
+	(void)op;
 	client_done = true;
 }
 
-void rig_do(struct rig_site *site, struct op *op)
+void rig_try(struct rig_site *site, struct op *op)
 {
 	op->on_done = on_client_done;
 	client_done = false;
@@ -592,6 +592,12 @@ void rig_do(struct rig_site *site, struct op *op)
 	turn(site);
 	assert_true(client_done);
 	engine_head_moved(site->engine);
+}
+
+void rig_do(struct rig_site *site, struct op *op)
+{
+	rig_try(site, op);
+	assert_int_equal(op->err, ERR_OK);
 }
 
 /* The store's name for the site's key; valid until the next call. */

@@ -121,6 +121,7 @@ bool rig_step(struct engine_rig *rig);
 bool rig_pass(struct engine_rig *rig);
 /* Any client's op, by the store's keys. */
 void rig_do(struct rig_site *site, struct op *op);
+void rig_try(struct rig_site *site, struct op *op); /* The op may fail. */
 /* A client's writes, unconditional. */
 void rig_put(struct rig_site *site, const char *key, const char *value);
 void rig_delete(struct rig_site *site, const char *key);

@@ -4,7 +4,8 @@
  * Each edit sets one part to one of three values, so many edits revert earlier ones.  It also adds
  * an annotation with its number, so a spec shows which edits it includes.  If the site combined two
  * specs with a wrong ancestor, a part would lack the value of its newest edit. */
-#include "tests/unit/inspect/twin_sides.h"
+#include "sync/core/engine/combine/combiner.h"
+#include "tests/unit/inspect/api_server.h"
 #include "tests/unit/sync/random.h"
 
 #define PARTS 4
@@ -157,6 +158,8 @@ static void exchange(unsigned rounds)
 {
 	for (unsigned i = 0; i < rounds; i++) {
 		rig_step(&rig);
+		if (!random_below(3) && answer_api())
+			check(BERLIN);
 		release(random_below(2), 1 + random_below(4));
 	}
 }
@@ -176,9 +179,13 @@ static void take_step(void)
 		set_link(!is_connected);
 	} else if (choice < 93) {
 		set_link(false);
+		api.is_called &= side == HUB;
 		restart(side);
 	} else if (choice < 96) {
 		rig_compact(&rig.sites[side]);
+	} else if (choice < 98) {
+		rig.now_ms += COMBINER_PATIENCE_MS;
+		engine_tick(site->engine);
 	} else if (!is_connected) {
 		ask(HUB, "pending approve --all");
 	}
@@ -196,7 +203,7 @@ static void test_a_combination_undoes_no_edit(void **state)
 		write_spec(random_below(2), &(struct seen_spec){0});
 		deliver();
 		set_gates(HUB, random_below(2) ? "{}" : "{on-reconnect: hold}");
-		restart(BERLIN);
+		start_api(WEB);
 		rig.spy = delay;
 		for (int step = 0; step < 80; step++)
 			take_step();
@@ -204,6 +211,8 @@ static void test_a_combination_undoes_no_edit(void **state)
 		rig.spy = NULL;
 		deliver();
 		ask(HUB, "pending approve --all");
+		deliver();
+		serve_api();
 		check(BERLIN);
 		finish();
 	}

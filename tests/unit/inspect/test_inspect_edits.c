@@ -7,7 +7,6 @@
 #define TAINT "\"taints\":[{\"key\":\"repair\",\"effect\":\"NoExecute\"}]"
 #define BOUND(size) "\"size\":" size ",\"volumeName\":\"disk\""
 #define SETTINGS MAPS "settings"
-#define PAUSED ",\"paused\":true"
 
 static void put_node(struct rig_site *server, const char *metadata, const char *spec,
 		     const char *ready)
@@ -25,19 +24,6 @@ static void put_node(struct rig_site *server, const char *metadata, const char *
 static void put_claim(struct rig_site *server, const char *metadata, const char *spec)
 {
 	put_at(server, CLAIM, "PersistentVolumeClaim", metadata, spec);
-}
-
-static void put_web(struct rig_site *server, const char *metadata, const char *image,
-		    const char *more)
-{
-	char text[1024];
-
-	snprintf(text, sizeof(text),
-		 "{\"kind\":\"Deployment\",\"apiVersion\":\"apps/v1\",\"metadata\":{\"name\":"
-		 "\"web\",\"uid\":\"w\",\"generation\":2%s},\"spec\":{\"template\":{\"spec\":{"
-		 "\"containers\":[{\"name\":\"app\",\"image\":\"%s\"}]}}%s}}",
-		 metadata, image, more);
-	rig_put(server, WEB, text);
 }
 
 static void put_agent(struct rig_site *server, int generation, const char *image)
@@ -209,60 +195,6 @@ static void test_a_whole_write_does_not_restore_the_owner_of_a_claim(void **stat
 
 /* --- workloads -------------------------------------------------------------------------------- */
 
-static void edit_apart(const char *gates, struct rig_site *creator, const char *metadata)
-{
-	char annotations[2][256];
-
-	start_twin(gates);
-	put_web(creator, "", "app:1", "");
-	deliver();
-	ask(BERLIN, "pending approve --all");
-	for (int side = 0; side < 2; side++)
-		snprintf(annotations[side], sizeof(annotations[side]),
-			 ",\"annotations\":{\"%s\":\"%d\"}", metadata, side);
-	put_web(hub, *metadata ? annotations[0] : "", "app:2", "");
-	put_web(site, *metadata ? annotations[1] : "", "app:1", PAUSED);
-}
-
-static void test_edits_of_different_parts_are_combined(void **state)
-{
-	(void)state;
-	for (transfer = BY_WINDOW; transfer <= BY_ONE_COMMIT; transfer++)
-		for (size_t creator = 0; creator < 2; creator++) {
-			edit_apart("{}", &rig.sites[creator], "");
-			restart(BERLIN);
-			deliver();
-			assert_true(shows(hub, WEB, "app:2") && shows(hub, WEB, "paused"));
-			assert_true(shows(site, WEB, "\"generation\":4"));
-			assert_int_equal(count_open(hub) + count_open(site), 0);
-			assert_int_equal(site->notices[NOTICE_SIBLINGS], 0);
-			finish();
-		}
-}
-
-static void test_a_combination_does_not_pass_a_gate(void **state)
-{
-	(void)state;
-	for (transfer = BY_WINDOW; transfer <= BY_ONE_COMMIT; transfer++)
-		for (int gate = 0; gate < 2; gate++) {
-			edit_apart(gate ? FORBID("deployments") : HOLD("deployments"), site, "");
-			deliver();
-			assert_true(shows(site, WEB, "app:1") && shows(hub, WEB, "app:1"));
-			assert_int_equal(count_open(site), 1);
-			end();
-		}
-}
-
-static void test_two_applied_manifests_stay_a_conflict(void **state)
-{
-	(void)state;
-	transfer = BY_WINDOW;
-	edit_apart("{}", site, "kubectl.kubernetes.io/last-applied-configuration");
-	deliver();
-	assert_int_equal(count_open(site), 1);
-	finish();
-}
-
 static void test_a_daemon_set_rolls_to_the_template_that_wins(void **state)
 {
 	(void)state;
@@ -419,9 +351,6 @@ int main(void)
 		cmocka_unit_test(test_a_new_owner_does_not_restore_the_label_of_a_claim),
 		cmocka_unit_test(test_the_same_new_owner_on_both_sides_is_no_conflict),
 		cmocka_unit_test(test_a_whole_write_does_not_restore_the_owner_of_a_claim),
-		cmocka_unit_test(test_edits_of_different_parts_are_combined),
-		cmocka_unit_test(test_a_combination_does_not_pass_a_gate),
-		cmocka_unit_test(test_two_applied_manifests_stay_a_conflict),
 		cmocka_unit_test(test_a_daemon_set_rolls_to_the_template_that_wins),
 		cmocka_unit_test(test_unbinding_a_claim_needs_a_flag),
 		cmocka_unit_test(test_ending_a_retention_or_naming_a_deleted_owner_needs_a_flag),

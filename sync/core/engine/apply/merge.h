@@ -15,10 +15,12 @@
 struct merge_counts {
 	unsigned wildcards;
 	unsigned clocks_ahead;
-	unsigned overflows;  /* keys whose row differs from what the sender has: overflow.h */
-	unsigned own_writes; /* the same because of spec_merge.h */
-	unsigned mismatches; /* that have got a record: mismatch.h */
-	unsigned private;    /* entries that one of the two sites keeps to itself */
+	unsigned overflows;    /* keys whose row differs from what the sender has: overflow.h */
+	unsigned own_writes;   /* the same because of spec_merge.h */
+	unsigned combinations; /* keys whose versions can be combined (spec_merge.h) */
+	unsigned combination_holds; /* those of them that are held for it */
+	unsigned mismatches;	    /* that have got a record: mismatch.h */
+	unsigned private;	    /* entries that one of the two sites keeps to itself */
 };
 
 /* What became of a key, for the host to tell. */

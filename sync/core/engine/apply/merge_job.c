@@ -145,6 +145,7 @@ enum err merge_job_prepare_entries(struct merge_job *job)
 	reserve_prepare(merge->engine, &merge->tally);
 	job->gating.is_oversized = job->job.was_too_large && count == 1;
 	job->gating.from_hub = merge->from_hub;
+	job->gating.may_hold_for_combination = count && combiner_may_hold(merge->engine);
 	merge->grew = job->step.delta.count;
 	merge->written = arena_calloc(arena, count + 1, sizeof(*merge->written));
 	merge->due = arena_calloc(arena, count + 1, sizeof(*merge->due));
@@ -210,6 +211,8 @@ enum err merge_job_finish(struct merge_job *job, enum err e)
 	peer_record_take(record, &job->record);
 	if (merge->peer_has)
 		atomic_store(&engine->stamper->peer_has, merge->peer_has);
+	if (merge->counts.combinations)
+		combiner_note_candidates(engine, merge->counts.combination_holds);
 	reserve_note_merged(merge);
 	report_notices(engine, job->job.peer, merge);
 	if (job->job.peer && merge->session && merge->counts.mismatches)

@@ -11,6 +11,7 @@
 #include "sync/core/engine/resync/cover.h"
 #include "sync/core/engine/resync/mismatch.h"
 #include "sync/core/engine/resync/readmit.h"
+#include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/journal.h"
 #include "sync/core/ledger/key.h"
 #include "sync/core/ledger/service_token.h"
@@ -357,7 +358,7 @@ static enum err note_held(struct merge *merge, struct bytes key, const struct he
 	if (!held->why.size)
 		return held_record_drop(stamper, merge->apply, key);
 	stamper->staged |= held->cause == HELD_STAGED;
-	e = merge_note(merge, NOTICE_HELD, key, held->why);
+	e = combination_is_held(held) ? ERR_OK : merge_note(merge, NOTICE_HELD, key, held->why);
 	return e ? e : held_record_put(stamper, merge->apply, key, held);
 }
 
@@ -370,7 +371,7 @@ static enum err note_siblings(struct one *one)
 
 	if (!e && change.is_adopted)
 		e = merge_note(merge, NOTICE_ADOPTED, change.key, bytes_of(NULL, 0));
-	return e || !change.is_new
+	return e || !change.is_new || combination_is_held(&one->held)
 		       ? e
 		       : merge_note(merge, NOTICE_SIBLINGS, change.key, bytes_of(NULL, 0));
 }

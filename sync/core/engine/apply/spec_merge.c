@@ -2,52 +2,40 @@
 #include "sync/core/engine/apply/spec_merge.h"
 
 #include "shim/base/slice.h"
-#include "sync/core/codec/scalar.h"
+#include "sync/core/codec/managers.h"
 #include "sync/core/codec/template_generation.h"
-#include "sync/core/codec/workload.h"
-#include "sync/core/ledger/spec_base.h"
+#include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/unseen.h"
+#include "sync/core/merge/combinable.h"
+#include "sync/core/merge/removal.h"
 #include "sync/core/merge/view.h"
 
-static bool is_workload(const struct rules_key *key)
-{
-	return slice_is(key->resource, "deployments") || slice_is(key->resource, "statefulsets") ||
-	       slice_is(key->resource, "daemonsets") || slice_is(key->resource, "cronjobs");
-}
+#define WHY_MANIFESTS \
+	BYTES_LITERAL("both sides have applied a manifest, and each describes the whole object")
+#define WHY_GATED BYTES_LITERAL("a gate or the limit of the hub applies to the twin's change")
 
-/* --- the site's write ------------------------------------------------------------------------- */
+/* --- the site's own writes -------------------------------------------------------------------- */
 
 /* Replaces all versions of a column that the only birth has. */
 static enum err overwrite(struct spec_merge *spec_merge, const struct policy *policy,
 			  const struct column *column)
 {
 	struct merge *merge = spec_merge->merge;
-	const struct birth *old = spec_merge->state.births;
-	struct birth *birth = arena_new(&merge->arena, struct birth);
-	struct sibling *sibling = arena_new(&merge->arena, struct sibling);
-	struct cell *cells = arena_calloc(&merge->arena, old->count, sizeof(*cells));
-	enum err e;
+	struct sibling version = {.value = column->bytes};
+	enum err e = space_next_revision(merge->apply);
 
-	if (!birth || !sibling || !cells)
-		return fault(ERR_NOMEM, "a state of %zu columns", old->count);
-	e = space_next_revision(merge->apply);
-	spec_merge->dot = (struct dot){identity_self(merge->engine->stamper->identity),
-				       space_revision(merge->apply)};
-	*sibling = (struct sibling){.dot = spec_merge->dot, .value = column->bytes};
-	for (size_t i = 0; i < old->count; i++)
-		cells[i] = column_id_equal(&old->cells[i].id, &column->id)
-				   ? (struct cell){column->id, sibling, 1}
-				   : old->cells[i];
-	*birth = (struct birth){old->dot, old->uid, cells, old->count};
-	spec_merge->state.births = birth;
+	version.dot = spec_merge->dot = (struct dot){
+		identity_self(merge->engine->stamper->identity), space_revision(merge->apply)};
 	if (!e)
-		e = stamper_stamp(merge->engine->stamper, merge->apply, &sibling->stamp);
+		e = stamper_stamp(merge->engine->stamper, merge->apply, &version.stamp);
+	if (!e)
+		e = combinable_overwrite(&spec_merge->state, &column->id, &version, &merge->arena);
 	return e ? e
 		 : state_visible(&spec_merge->state, policy, &merge->arena, &spec_merge->visible);
 }
 
 static enum err raise_template_generation(struct spec_merge *spec_merge,
-					  const struct policy *policy, bool is_forced)
+					  const struct policy *policy)
 {
 	struct arena *arena = &spec_merge->merge->arena;
 	struct object before, after;
@@ -57,59 +45,54 @@ static enum err raise_template_generation(struct spec_merge *spec_merge,
 	if (!e)
 		e = object_split(spec_merge->visible.value, arena, &after);
 	if (!e)
-		e = template_generation_raise(&before, &after, is_forced, arena, &column);
+		e = template_generation_raise(&before, &after, false, arena, &column);
 	return e || !column.bytes.size ? e : overwrite(spec_merge, policy, &column);
 }
 
-/* The twin may have shown the conflict, so the new generation is above that of `conflict`. */
-static enum err raise_generation(struct spec_merge *spec_merge, const struct policy *policy,
-				 const struct object *conflict)
+/* This also restores an entry that is hidden because it was written with a spec that has lost.  The
+ * entries of an object that wins as a whole belong to their version. */
+static enum err unite_managers(struct spec_merge *spec_merge, const struct policy *policy)
 {
-	for (size_t i = 0; i < conflict->count; i++) {
-		struct column column = conflict->columns[i];
-		struct bytes text;
-		int64_t number;
+	const struct birth *birth = spec_merge->passing->merged->births;
+	const struct cell *types = birth_cell(birth, &(struct column_id){.part = PART_TYPE});
+	struct arena *arena = &spec_merge->merge->arena;
+	struct object_type type;
+	struct object shown;
+	enum err e;
 
-		if (!is_metadata(&column.id, "generation") ||
-		    !scalar_read(&column.id, column.bytes, &number, &text) || number == INT64_MAX)
-			continue;
-		if (!scalar_put_generation(&column.id, number + 1, &spec_merge->merge->arena,
-					   &column.bytes))
-			return fault(ERR_NOMEM, "a generation");
-		return overwrite(spec_merge, policy, &column);
-	}
-	return ERR_OK;
-}
-
-/* --- whether the specs can be combined -------------------------------------------------------- */
-
-/* Each of two applied manifests describes the whole spec. */
-static bool is_manifest(const struct column_id *id)
-{
-	return (is_metadata(id, "annotations") && is(id->entry, LAST_APPLIED_ANNOTATION)) ||
-	       (is_metadata(id, "managedFields") && id->entry.size &&
-		memmem(id->entry.data, id->entry.size, "Apply", strlen("Apply")) &&
-		!id->entry.data[id->entry.size - 1]);
-}
-
-static bool has_obstacle(const struct birth *birth)
-{
-	for (size_t i = 0; i < birth->count; i++) {
+	if (!types || (policy->atomic && types->count > 1) ||
+	    !object_type_read(types->siblings->value, &type))
+		return ERR_OK;
+	e = object_split(spec_merge->visible.value, arena, &shown);
+	for (size_t i = 0; !e && shown.format == type.format && i < birth->count; i++) {
 		const struct cell *cell = &birth->cells[i];
+		struct column entry;
 
-		if (is_metadata(&cell->id, "deletionTimestamp") ||
-		    (cell->count > 1 && is_manifest(&cell->id)) ||
-		    (cell->id.part == PART_TYPE && cell->count > 1 &&
-		     !bytes_equal(cell->siblings[0].value, cell->siblings[1].value)))
-			return true;
+		if (!managers_name(&cell->id).data || cell->id.layout != type.metadata_layout)
+			continue;
+		e = combinable_unite_manager(cell, arena, &entry);
+		if (!e && !object_has(&shown, &entry.id, entry.bytes))
+			e = overwrite(spec_merge, policy, &entry);
 	}
-	return false;
+	return e;
 }
 
-static bool has_version(const struct state *state, const struct column_id *id,
+/* --- the proof of the ancestor ---------------------------------------------------------------- */
+
+static bool has_version(const struct state *state, const struct spec_base *base,
 			const struct dot *dot)
 {
-	return state->count == 1 && cell_has(birth_cell(state->births, id), dot);
+	return state->count == 1 && combinable_has_version(state, base->field, dot);
+}
+
+/* Whether a client of the twin has replaced the base without having seen it. */
+static bool is_base_unseen(const struct spec_merge *spec_merge, const struct spec_base *base,
+			   const struct column_id *id)
+{
+	const struct sibling version = {base->dot, base->stamp,
+					base->value.size ? base->value : REMOVAL_LOST};
+
+	return unseen_has(spec_merge->passing->entry->unseen, id, &version);
 }
 
 /* The hub may have merged the site's writes after its own.  It then has `first` in its context, and
@@ -119,117 +102,176 @@ static bool started_from_base(const struct spec_merge *spec_merge, const struct 
 {
 	const struct greeting *greeting = &spec_merge->merge->gating->greeting;
 	const struct side *hub = &spec_merge->hub;
-	bool is_base_of_hub = !actor_compare(&base->spec.dot.actor, &base->hub);
+	bool is_base_of_hub = !actor_compare(&base->dot.actor, &base->hub);
 
-	if (actor_compare(&write->actor, &base->hub) ||
-	    has_version(hub->state, id, &base->spec.dot) ||
-	    unseen_has(spec_merge->passing->entry->unseen, id, &base->spec))
+	if (actor_compare(&write->actor, &base->hub) || has_version(hub->state, base, &base->dot) ||
+	    is_base_unseen(spec_merge, base, id))
 		return false;
 	if (!context_has(hub->context, &base->first))
 		return true;
-	if (is_base_of_hub && has_version(hub->state, id, &base->first))
+	if (is_base_of_hub && has_version(hub->state, base, &base->first))
 		return true;
 	return (is_base_of_hub || greeting->was_shown) && vector_has(&greeting->vector, write) &&
 	       !vector_has(&greeting->vector, &base->first);
 }
 
-/* --- the combination -------------------------------------------------------------------------- */
-
-static enum err write_combination(struct spec_merge *spec_merge, const struct policy *policy,
-				  const struct object *conflict, const struct column *spec)
+/* Records in the bases which of the twin's new writes are proven.  Returns whether there is any new
+ * write of a field that has a base. */
+static bool prove_ancestors(const struct spec_merge *spec_merge, struct spec_bases *bases)
 {
-	struct spec_merge tried = *spec_merge;
-	struct passing passing = *spec_merge->passing;
-	bool passes = false;
-	enum err e = overwrite(&tried, policy, spec);
+	const struct passing *passing = spec_merge->passing;
+	struct actor self = identity_self(spec_merge->merge->engine->stamper->identity);
+	struct field_versions_found versions;
+	bool is_changed = false;
 
-	if (!e)
-		e = raise_generation(&tried, policy, conflict);
-	if (!e)
-		e = raise_template_generation(&tried, policy, true);
-	/* The gates see the new value with the old state, in which the hub is still an author. */
-	passing.visible = &tried.visible;
-	if (!e)
-		e = gate_would_pass(spec_merge->merge, &passing, &passes);
-	if (passes)
-		*spec_merge = tried;
+	for (size_t at = 0; combinable_next_conflict(passing->merged, &at, &versions);) {
+		struct spec_base *base = spec_base_find(bases, versions.cell->id.field);
+		const struct dot *theirs =
+			&versions.list[!actor_compare(&versions.list->dot.actor, &self)].dot;
+
+		if (!base || base->is_void || has_version(passing->old, base, theirs))
+			continue;
+		base->is_void = actor_compare(&base->first.actor, &self) ||
+				!started_from_base(spec_merge, base, &versions.cell->id, theirs);
+		base->peer = *theirs;
+		base->outcome = bytes_of(NULL, 0);
+		is_changed = true;
+	}
+	return is_changed;
+}
+
+/* --- what prevents a combination -------------------------------------------------------------- */
+
+/* The site has applied a manifest with this manager since the base, and the entry has a version
+ * from the twin with a new time. */
+static enum err is_applied_twice(const struct spec_base *base, const struct cell *cell,
+				 struct arena *arena, bool *is_twice)
+{
+	enum err e = ERR_OK;
+
+	if (!managers_is_applier(&cell->id) || !bytes_equal(cell->id.entry, base->applier))
+		return ERR_OK;
+	for (size_t i = 0; !e && i < cell->count; i++) {
+		const struct column entry = {cell->id, cell->siblings[i].value};
+		struct bytes time = base->applied_at;
+
+		if (!actor_compare(&cell->siblings[i].dot.actor, &base->hub))
+			e = managers_time(&entry, arena, &time);
+		*is_twice |= !bytes_equal(time, base->applied_at);
+	}
 	return e;
 }
 
-static enum err combine(struct spec_merge *spec_merge, const struct policy *policy,
-			const struct object *conflict, const struct cell *cell)
+static enum err has_two_manifests(const struct combination *combination, struct arena *arena,
+				  bool *ret_has)
 {
-	struct merge *merge = spec_merge->merge;
-	struct bytes key = spec_merge->passing->entry->key;
-	struct actor self = identity_self(merge->engine->stamper->identity);
-	bool is_first_ours = !actor_compare(&cell->siblings[0].dot.actor, &self);
-	const struct sibling *ours = &cell->siblings[!is_first_ours];
-	const struct sibling *theirs = &cell->siblings[is_first_ours];
-	struct column spec = {.id = cell->id};
-	struct spec_base base;
-	enum err e = spec_base_get(merge->apply, key, &base);
+	const struct birth *birth = combination->state->births;
+	enum err e = ERR_OK;
 
-	if (e || !base.spec.value.size)
-		return e;
-	if (!actor_compare(&base.first.actor, &self) && dot_equal(&base.latest, &ours->dot) &&
-	    !has_version(spec_merge->passing->old, &cell->id, &theirs->dot) &&
-	    started_from_base(spec_merge, &base, &cell->id, &theirs->dot))
-		e = workload_merge(
-			conflict,
-			&(struct workload_specs){base.spec.value, ours->value, theirs->value},
-			&merge->arena, &spec.bytes);
-	if (!e && spec.bytes.size)
-		e = write_combination(spec_merge, policy, conflict, &spec);
-	/* The twin's next write may start from its own spec, without any write of the site.  After
-	 * a conflict, its ancestor is unknown. */
-	base.spec = spec_merge->dot.revision ? *theirs : (struct sibling){0};
-	base.latest = spec_merge->dot;
-	if (spec_merge->dot.revision)
-		merge->engine->stamper->spec_written = spec_merge->dot.revision;
-	return e ? e : spec_base_put(merge->apply, key, &base);
+	*ret_has = false;
+	for (size_t i = 0; !e && i < birth->count; i++) {
+		const struct cell *cell = &birth->cells[i];
+
+		*ret_has |= cell->count > 1 && is_metadata(&cell->id, "annotations") &&
+			    is(cell->id.entry, LAST_APPLIED_ANNOTATION) &&
+			    !bytes_equal(cell->siblings[0].value, cell->siblings[1].value);
+		for (size_t j = 0; !e && j < combination->count; j++)
+			e = is_applied_twice(combination->fields[j].base, cell, arena, ret_has);
+	}
+	return e;
 }
 
-static enum err combine_if_conflicting(struct spec_merge *spec_merge, const struct policy *policy)
+/* The gates judge the twin's version, even if the site's version is the effective one. */
+static enum err check_new_versions(struct spec_merge *spec_merge, const struct policy *policy,
+				   const struct combination *combination, bool *ret_passes)
+{
+	struct merge *merge = spec_merge->merge;
+	struct passing passing = *spec_merge->passing;
+	struct visible theirs = {0};
+	bool is_twice;
+	enum err e = has_two_manifests(combination, &merge->arena, &is_twice);
+
+	*ret_passes = false;
+	passing.visible = &theirs;
+	if (!e && !is_twice)
+		e = combination_value(combination, COMBINE_THEIRS, policy, &merge->arena, &theirs);
+	if (!e && theirs.present)
+		e = gate_would_pass(merge, &passing, ret_passes);
+	if (!*ret_passes)
+		combination_set_outcome(combination, is_twice ? WHY_MANIFESTS : WHY_GATED, true);
+	return e;
+}
+
+/* --- the decision ----------------------------------------------------------------------------- */
+
+static enum err prepare_combination(struct spec_merge *spec_merge, const struct policy *policy,
+				    bool *ret_waits)
 {
 	const struct passing *passing = spec_merge->passing;
-	const struct column *spec;
-	const struct cell *cell;
-	struct object conflict;
-	enum err e;
+	struct merge *merge = spec_merge->merge;
+	struct combination combination;
+	struct held_record former;
+	struct spec_bases bases;
+	bool is_new, is_ready;
+	enum err e = spec_base_get(merge->apply, passing->entry->key, &bases);
 
-	if (!passing->merged->count)
-		return spec_base_put(spec_merge->merge->apply, passing->entry->key,
-				     &(struct spec_base){0});
-	if (!passing->row->live || passing->merged->count > 1 ||
-	    has_obstacle(passing->merged->births))
-		return ERR_OK;
-	e = object_split(passing->visible->value, &spec_merge->merge->arena, &conflict);
-	spec = e ? NULL : workload_spec(&conflict);
-	cell = spec ? birth_cell(passing->merged->births, &spec->id) : NULL;
-	return cell && cell->count == 2 ? combine(spec_merge, policy, &conflict, cell) : e;
+	if (!e)
+		e = held_record_get(merge->engine->stamper, merge->apply, passing->entry->key,
+				    &former);
+	if (e)
+		return e;
+	is_new = prove_ancestors(spec_merge, &bases);
+	is_ready = combination_find(passing->merged, &bases, &combination);
+	if (is_ready && is_new)
+		e = check_new_versions(spec_merge, policy, &combination, &is_ready);
+	/* A field that is proven now must not be combined later without those checks. */
+	for (size_t i = 0; is_new && !is_ready && i < bases.count; i++)
+		bases.list[i].is_void |= bases.list[i].peer.revision > 0;
+	merge->counts.combinations += is_ready;
+	*ret_waits = is_ready && merge->gating->may_hold_for_combination &&
+		     (is_new || combination_is_held(&former));
+	return e || !is_new ? e : spec_base_put(merge->apply, passing->entry->key, &bases);
+}
+
+static enum err decide_edited(struct spec_merge *spec_merge, const struct key_policy *policy,
+			      struct held_record *ret_held)
+{
+	struct passing passing = *spec_merge->passing;
+	bool has_versions = !state_is_settled(passing.merged);
+	enum err e = ERR_OK;
+
+	if (has_versions && spec_base_is_of_kind(&policy->subject))
+		e = prepare_combination(spec_merge, &policy->policy, &passing.awaits_combination);
+	if (!e)
+		e = gate_decide(spec_merge->merge, &passing, ret_held);
+	if (e || (ret_held->why.size && ret_held->cause == HELD_UNFIT))
+		return e;
+	spec_merge->merge->counts.combination_holds += combination_is_held(ret_held);
+	if (has_versions)
+		e = unite_managers(spec_merge, &policy->policy);
+	if (!e && slice_is(policy->subject.key.resource, "daemonsets") &&
+	    spec_base_is_of_kind(&policy->subject))
+		e = raise_template_generation(spec_merge, &policy->policy);
+	return e;
 }
 
 enum err spec_merge_decide(struct spec_merge *spec_merge, struct held_record *ret_held)
 {
+	const struct passing *passing = spec_merge->passing;
 	struct merge *merge = spec_merge->merge;
 	struct stamper *stamper = merge->engine->stamper;
-	struct passing passing = *spec_merge->passing;
 	struct key_policy policy;
-	enum err e;
+	enum err e = ERR_OK;
 
-	if (!merge->from_hub || stamper->config.is_hub)
-		return gate_decide(merge, &passing, ret_held);
-	scope_policy(stamper->scope, passing.entry->key, &policy);
-	if (!is_workload(&policy.subject.key) || !spec_base_applies(stamper, &policy.subject))
-		return gate_decide(merge, &passing, ret_held);
-	e = combine_if_conflicting(spec_merge, &policy.policy);
-	passing.visible = &spec_merge->visible;
-	if (!e)
-		e = gate_decide(merge, &passing, ret_held);
-	if (!e && !spec_merge->dot.revision && passing.row->live && passing.merged->count == 1 &&
-	    (!ret_held->why.size || ret_held->cause != HELD_UNFIT) &&
-	    slice_is(policy.subject.key.resource, "daemonsets"))
-		e = raise_template_generation(spec_merge, &policy.policy, false);
+	if (!merge->from_hub || stamper->config.is_hub || !passing->row->live)
+		return gate_decide(merge, passing, ret_held);
+	scope_policy(stamper->scope, passing->entry->key, &policy);
+	if (!passing->merged->count && spec_base_is_of_kind(&policy.subject))
+		e = spec_base_put(merge->apply, passing->entry->key, &(struct spec_bases){0});
+	if (e || passing->merged->count != 1 || !passing->visible->present ||
+	    rules_flow(&policy.subject, NULL) != FLOW_BOTH)
+		return e ? e : gate_decide(merge, passing, ret_held);
+	e = decide_edited(spec_merge, &policy, ret_held);
 	if (e || !spec_merge->dot.revision)
 		return e;
 	merge->counts.own_writes++;

@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* spec_merge.h - a site's own writes during the merge of a workload from its twin.
+/* spec_merge.h - what a site does during a merge if it has changed the same object as its twin.
  *
- * If both sides have changed different parts of a spec (sync/core/codec/workload.h), the site
- * replaces the two versions with their combination.  To the hub that is an ordinary write, so the
- * merge of states and the effective value are the same in all releases.  The write is in the row of
- * the merge, so the site's controllers never act on the version that would have lost.
+ * If both have changed a combinable field, the site tries to prove that the twin's write started
+ * from the base (sync/core/ledger/spec_base.h): it must have seen the base, and none of the site's
+ * writes since.  It then holds the twin's change for the combiner (sync/core/engine/combine), so
+ * that its controllers never act on the version that would have lost.  Without that proof, or if a
+ * gate would hold the twin's version, the conflict stays.
  *
- * The combination needs the common ancestor (sync/core/ledger/spec_base.h).  The twin's write must
- * have seen the base, and none of the site's writes since.  Without proof of that, the conflict
- * stays.
+ * The site also makes two writes of its own in the row of the merge.  To the hub they are ordinary
+ * writes, so all releases select the same effective value.
+ *
+ * - Each manager in managedFields gets the fields that it owns on either side.  An entry that lacks
+ *   a field would keep a later apply from removing it.
+ * - A DaemonSet whose template changes gets a new number, so that its Pods roll
+ *   (sync/core/codec/template_generation.h).
  *
  * Threads: the writer.  Errors: those of the store; NOMEM (a fault). */
 #ifndef SYNC_CORE_ENGINE_APPLY_SPEC_MERGE_H
@@ -26,8 +31,7 @@ struct spec_merge {
 	struct dot dot; /* of that write; its revision is 0 if there is none */
 };
 
-/* Takes the place of gate_decide() for any key.  It combines the specs unless a gate would hold the
- * result, and makes a DaemonSet's Pods roll if the template changes (template_generation.h). */
+/* Takes the place of gate_decide() for any key. */
 enum err spec_merge_decide(struct spec_merge *spec_merge, struct held_record *ret_held);
 
 #endif

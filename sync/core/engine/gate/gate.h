@@ -77,6 +77,7 @@ struct gating {
 	struct survey survey;
 	bool has_bootstrap; /* The site has bootstrap data of k3s. */
 	bool is_oversized;  /* the one key of the message is too large (oversize.h) */
+	bool may_hold_for_combination;
 };
 
 /* Entries whose deletion takes others along are moved before the rest.  After the merge the caller
@@ -135,6 +136,7 @@ struct passing {
 	const struct visible *visible;
 	const struct dot *unknown; /* touches that this site had not heard of */
 	size_t unknown_count;
+	bool awaits_combination; /* Hold it for that, unless a gate holds it (spec_merge.h). */
 };
 
 /* ret_held->why: empty to show it. */
@@ -143,6 +145,11 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 
 /* Whether no gate holds the key or would hold this change, which must not be a deletion. */
 enum err gate_would_pass(struct merge *merge, const struct passing *passing, bool *ret_passes);
+
+/* Gives a reason, in static memory, if the combination of the key's versions must not be written
+ * now.  `value` is that combination in any encoding.  The job must have called held_index_load(). */
+enum err gate_check_combination(struct engine *engine, struct open_key *open, struct bytes value,
+				struct bytes *ret_why);
 
 /* Call this after the last entry.  OVERTAKEN: the gates have learned something that may affect
  * earlier entries, so the merge must be undone, prepared and run again, at most five times. */

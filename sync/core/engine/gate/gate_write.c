@@ -8,6 +8,7 @@
 #include "sync/core/engine/gate/limit.h"
 #include "sync/core/engine/gate/reads.h"
 #include "sync/core/engine/recovery/recovery.h"
+#include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/former_owners.h"
 #include "sync/core/ledger/mismatch_record.h"
 #include "sync/core/ledger/unsendable.h"
@@ -307,7 +308,12 @@ static enum err check_hub_limit(struct merge *merge, const struct passing *passi
 	return limit_check(&reading, passing->row, is_recovering, &merge->arena, ret_why);
 }
 
-/* A dependent change has passed the gates, but what the peer has added to it has not. */
+/* Such a change has passed the gates, but what the peer has added to it has not. */
+static bool has_passed(const struct held_record *held)
+{
+	return dependent_is_held(held) || combination_is_held(held);
+}
+
 static enum err check_gates(struct merge *merge, const struct passing *passing,
 			    enum deletion_step step, const struct held_record *former,
 			    struct held_record *held)
@@ -317,7 +323,7 @@ static enum err check_gates(struct merge *merge, const struct passing *passing,
 
 	if (e)
 		return e;
-	if (!limit.size && former->cause != HELD_UNFIT && !dependent_is_held(former) &&
+	if (!limit.size && former->cause != HELD_UNFIT && !has_passed(former) &&
 	    !shows_the_same(passing)) {
 		*held = *former;
 		return keep_waiting(merge, passing, step, held);
@@ -380,6 +386,8 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 	e = gate_find_deletion(merge, passing, &step);
 	if (!e)
 		e = check_gates(merge, passing, step, &former, ret_held);
+	if (!ret_held->why.size && passing->awaits_combination)
+		*ret_held = (struct held_record){.cause = HELD_AFTER_CUT, .why = COMBINATION_HOLD};
 	if (!e && engine_has_controllers(merge->engine))
 		e = check_prerequisites(merge, passing, step, &former, ret_held);
 	if (!e && !ret_held->why.size)
@@ -402,10 +410,38 @@ enum err gate_would_pass(struct merge *merge, const struct passing *passing, boo
 	struct held_record former, held = {.cause = HELD_UNFIT};
 	enum err e =
 		held_record_get(merge->engine->stamper, merge->apply, passing->entry->key, &former);
+	bool is_held = former.why.size && !combination_is_held(&former);
 
-	if (!e && !former.why.size)
+	if (!e && !is_held)
 		e = check_gates(merge, passing, DELETION_NONE, &former, &held);
-	*ret_passes = !e && !former.why.size && !held.why.size;
+	*ret_passes = !e && !is_held && !held.why.size;
+	return e;
+}
+
+enum err gate_check_combination(struct engine *engine, struct open_key *open, struct bytes value,
+				struct bytes *ret_why)
+{
+	const struct visible visible = {true, open->state.births->uid, value, false};
+	const struct reading reading = {open->stamper, open->apply, open->key, &open->state,
+					&visible};
+	struct checked_change change = {.key = open->key,
+					.before = key_shown(&open->row),
+					.after = visible_shown(&visible)};
+	struct held_record former, held = {0};
+	enum err e = held_record_get(open->stamper, open->apply, open->key, &former);
+
+	if (!e)
+		e = limit_check(&reading, &open->row, false, &open->arena, &held.why);
+	gate_refuse(open, &held);
+	if (e || held.why.size) {
+		*ret_why =
+			BYTES_LITERAL("a gate or the limit of the hub does not allow the result");
+		return e;
+	}
+	e = dependent_check(engine, &change, &open->arena, &held);
+	if (held.why.size || former.prerequisites.size ||
+	    (former.why.size && !combination_is_held(&former)))
+		*ret_why = BYTES_LITERAL("the combination waits for a pending change");
 	return e;
 }
 

@@ -2,10 +2,11 @@
 #include "sync/core/engine/resync/early_survey.h"
 
 #include "shim/base/grow.h"
-#include "sync/core/codec/workload.h"
 #include "sync/core/engine/resync/asking.h"
 #include "sync/core/engine/resync/reveal_order.h"
+#include "sync/core/ledger/spec_base.h"
 #include "sync/core/merge/behind.h"
+#include "sync/core/merge/combinable.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -70,24 +71,23 @@ static enum err add_dots(struct asking *asking, const struct vector *dots, size_
 	return e;
 }
 
-/* If the hub lacks the site's first change of a spec, the site concludes that the twin's clients
- * have seen no later one either (spec_merge.h). */
-static enum err check_spec(const struct entry *entry, const struct apply_row *row,
-			   struct arena *scratch, bool *ret_is_changed)
+/* If the hub lacks the site's first change of a combinable field, the site concludes that the
+ * twin's clients have seen no later one either (spec_merge.h). */
+static enum err check_spec(const struct engine *engine, const struct entry *entry,
+			   const struct apply_row *row, struct arena *scratch, bool *ret_is_changed)
 {
-	const struct column *spec;
+	struct key_policy policy;
 	struct object old, new;
 	enum err e;
 
 	*ret_is_changed = false;
-	if (!entry->live || !row->live)
+	scope_policy(engine->stamper->scope, entry->key, &policy);
+	if (!entry->live || !row->live || !spec_base_is_of_kind(&policy.subject))
 		return ERR_OK;
 	e = object_split(entry->value, scratch, &new);
-	spec = e ? NULL : workload_spec(&new);
-	if (!spec)
-		return e;
-	e = object_split(row->kv.value, scratch, &old);
-	*ret_is_changed = !e && !object_has(&old, &spec->id, spec->bytes);
+	if (!e)
+		e = object_split(row->kv.value, scratch, &old);
+	*ret_is_changed = !e && combinable_is_changed(&old, &new);
 	return e;
 }
 
@@ -100,7 +100,7 @@ static enum err classify(struct asking *asking, const struct entry *entry, struc
 	enum err e = snapshot_key(asking->mine, entry->key, scratch, &row);
 
 	if (!e)
-		e = check_spec(entry, &row, scratch, &changes_spec);
+		e = check_spec(asking->engine, entry, &row, scratch, &changes_spec);
 	if (e)
 		return e;
 	reserve_count_entry(&change, entry);

@@ -252,6 +252,10 @@ void review_tick(struct engine *engine)
 		return;
 	}
 	engine->review.has_checked_upgrade = true;
+	if (engine->review.has_old_conflicts) {
+		review_status_conflicts(engine);
+		return;
+	}
 	if (now_ms < engine->review.due_ms)
 		return;
 	engine->review.due_ms = now_ms + (config->is_hub ? HUB_INTERVAL_MS : SITE_INTERVAL_MS);

@@ -49,6 +49,7 @@ struct review_state {
 	struct twin_review twin;
 	struct deleted_review deleted;
 	bool has_checked_upgrade;
+	bool has_old_conflicts;
 };
 
 void review_tick(struct engine *engine);
@@ -62,5 +63,8 @@ void review_carriers(struct engine *engine);
 enum err review_store(struct open_key *open, const struct kv *old, struct bytes value);
 /* old_data/held_keys.c: the keys that an earlier release held. */
 void review_upgrade(struct engine *engine);
+/* old_data/status_conflicts.c: the conflicts that an earlier release opened. */
+enum err review_load_status_conflicts(struct engine *engine);
+void review_status_conflicts(struct engine *engine);
 
 #endif

@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The names and numbers are those of ManagedFieldsEntry in k8s.io/apimachinery. */
+#include "sync/core/codec/managers.h"
+
+#include "shim/base/slice.h"
+#include "sync/core/codec/format.h"
+#include "sync/core/codec/peek.h"
+#include "sync/core/codec/scalar.h"
+#include "sync/core/limits.h"
+
+#include <stdlib.h>
+
+enum { ENTRY_TIME = 4, ENTRY_FIELDS = 7, ENTRY_LIST = 17, FIELDS_RAW = 1 };
+
+/* The key of an entry has its manager, operation, API version and subresource, between NULs. */
+struct bytes managers_name(const struct column_id *id)
+{
+	if (id->part != PART_ENTRY || !slice_is(id->sub, "managedFields") ||
+	    !slice_is(id->field, "metadata") || !id->entry.size ||
+	    id->entry.data[id->entry.size - 1])
+		return bytes_of(NULL, 0);
+	return slice_until(id->entry, '\0');
+}
+
+bool managers_is_applier(const struct column_id *id)
+{
+	struct bytes key = id->entry;
+
+	if (!managers_name(id).data)
+		return false;
+	slice_cut(&key, '\0');
+	return slice_is(slice_until(key, '\0'), "Apply");
+}
+
+enum err managers_time(const struct column *entry, struct arena *arena, struct bytes *ret_time)
+{
+	const struct peek peek = {peek_metadata_format(&entry->id), "time", ENTRY_TIME};
+	struct peek_value time;
+	enum err e = peek_column(&peek, entry, arena, &time);
+
+	if (!e)
+		*ret_time = time.text;
+	return e;
+}
+
+/* --- sets of fields --------------------------------------------------------------------------- */
+
+static bool put_field(struct work *work, const struct format *format, struct item *field)
+{
+	struct buffer buffer = BUFFER_INIT(CALL_ARENA_BYTES_MAX);
+	const struct frame frame = {field->name, field->number};
+
+	return work_keep(work, &buffer, format->put_struct(&buffer, frame, field->value),
+			 &field->whole);
+}
+
+static bool put_fields(struct work *work, const struct format *format, const struct items *fields,
+		       struct bytes *ret_container)
+{
+	struct buffer buffer = BUFFER_INIT(CALL_ARENA_BYTES_MAX);
+
+	return work_keep(work, &buffer, format->put_container(&buffer, fields->list, fields->count),
+			 ret_container);
+}
+
+static int compare_fields(const void *a, const void *b, void *format)
+{
+	return ((const struct format *)format)->compare_fields(a, b);
+}
+
+/* A field without children is a member of its set.  One with children is only if it has the child
+ * ".", so that child takes the place of an empty version. */
+static bool add_children(struct work *work, const struct format *format, struct bytes set,
+			 struct items *children)
+{
+	struct item self = {.name = BYTES_LITERAL("."), .value = set};
+	struct items fields;
+	bool ok = format->read_fields(work, set, &fields);
+
+	if (ok && !fields.count)
+		return put_field(work, format, &self) && items_add(work, children, self);
+	for (size_t i = 0; ok && i < fields.count; i++)
+		ok = items_add(work, children, fields.list[i]);
+	return ok;
+}
+
+/* read_fields() refuses deep nesting, which bounds the recursion. */
+static bool unite_sets(struct work *work, const struct format *format, struct bytes *set,
+		       struct bytes other)
+{
+	struct items all = {0};
+	size_t count = 0;
+
+	if (bytes_equal(*set, other))
+		return true;
+	if (!add_children(work, format, *set, &all) || !add_children(work, format, other, &all))
+		return false;
+	qsort_r(all.list, all.count, sizeof(*all.list), compare_fields, (void *)format);
+	for (size_t i = 0; i < all.count; i++) {
+		struct item *last = &all.list[count ? count - 1 : 0];
+
+		if (!count || !bytes_equal(last->name, all.list[i].name))
+			all.list[count++] = all.list[i];
+		else if (!unite_sets(work, format, &last->value, all.list[i].value) ||
+			 !put_field(work, format, last))
+			return false;
+	}
+	all.count = count;
+	return put_fields(work, format, &all, set);
+}
+
+/* --- entries ---------------------------------------------------------------------------------- */
+
+/* Replaces a protobuf message that has one field with the contents of that field. */
+static bool unwrap(struct work *work, struct bytes *message)
+{
+	struct items fields;
+
+	if (!format_proto.read_fields(work, *message, &fields) || fields.count != 1)
+		return false;
+	*message = fields.list->value;
+	return true;
+}
+
+static bool wrap(struct work *work, uint32_t number, struct bytes *contents)
+{
+	struct item field = {.number = number, .value = *contents};
+
+	if (!put_field(work, &format_proto, &field))
+		return false;
+	*contents = field.whole;
+	return true;
+}
+
+/* In protobuf, the set is JSON text inside a message. */
+static bool unite_fields(struct work *work, const struct format *format, struct item *fields,
+			 struct bytes other)
+{
+	if (format->format != OBJECT_PROTO)
+		return unite_sets(work, format, &fields->value, other);
+	return unwrap(work, &fields->value) && unwrap(work, &other) &&
+	       unite_sets(work, &format_json, &fields->value, other) &&
+	       wrap(work, FIELDS_RAW, &fields->value);
+}
+
+static bool unite_entries(struct work *work, const struct column *entry, struct bytes other,
+			  struct bytes *ret_united)
+{
+	const struct format *format = format_of(peek_metadata_format(&entry->id));
+	const struct column_id time_id = {.layout = entry->id.layout, .sub = BYTES_LITERAL("time")};
+	struct bytes versions[2] = {entry->bytes, other};
+	struct item *sets[2], *times[2];
+	struct items fields[2];
+
+	for (int i = 0; i < 2; i++) {
+		if (!format || (format->format == OBJECT_PROTO && !unwrap(work, &versions[i])) ||
+		    !format->read_fields(work, versions[i], &fields[i]))
+			return false;
+		sets[i] = items_find(&fields[i], format->format, "fieldsV1", ENTRY_FIELDS);
+		times[i] = items_find(&fields[i], format->format, "time", ENTRY_TIME);
+	}
+	if (times[0] && times[1] && scalar_compare(&time_id, times[0]->whole, times[1]->whole) < 0)
+		*times[0] = *times[1];
+	return sets[0] && sets[1] && unite_fields(work, format, sets[0], sets[1]->value) &&
+	       put_field(work, format, sets[0]) && put_fields(work, format, fields, ret_united) &&
+	       (format->format != OBJECT_PROTO || wrap(work, ENTRY_LIST, ret_united));
+}
+
+enum err managers_unite(struct column *entry, struct bytes other, struct arena *arena)
+{
+	struct work work = {.arena = arena};
+	struct bytes united;
+
+	if (!bytes_equal(entry->bytes, other) && unite_entries(&work, entry, other, &united))
+		entry->bytes = united;
+	return work.no_memory ? fault(ERR_NOMEM, "an entry of managedFields") : ERR_OK;
+}
