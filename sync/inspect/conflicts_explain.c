@@ -7,6 +7,20 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+/* What the losing side did, for the reasons that no comparison of two values decides. */
+static const char *const losses[] = {
+	[CHOICE_SPEC] = "wrote its value together with a spec that lost",
+	[CHOICE_TYPE] = "wrote its value with a version of the object that lost, and fields of "
+			"this kind are never merged",
+	[CHOICE_OWNER] = "named a second controller, and an object can have only one",
+	[CHOICE_WHOLE] = "changed a part of a field that the other write replaced as a whole, "
+			 "because its keys are unsorted or too many",
+	[CHOICE_LAYOUT] = "changed the field while the other side stored the object in another "
+			  "API version or encoding, and kedge cannot convert the value",
+	[CHOICE_REMOVED] = "removed the field while the other side changed it. The changed value "
+			   "stays effective, which rules cannot change",
+};
+
 static void tell_loser(struct reply *reply, const struct key_report *report,
 		       const struct choices *choices, const struct choice *choice, size_t at)
 {
@@ -46,36 +60,12 @@ static void tell_loser(struct reply *reply, const struct key_report *report,
 			   winner, loser);
 		return;
 	case CHOICE_SPEC:
-		out_format(out, NULL, "%s wrote its value together with a spec that lost", loser);
-		return;
 	case CHOICE_TYPE:
-		out_format(out, NULL,
-			   "%s wrote its value with a version of the object that lost, and fields "
-			   "of this kind are never merged",
-			   loser);
-		return;
 	case CHOICE_OWNER:
-		out_format(out, NULL,
-			   "%s named a second controller, and an object can have only one", loser);
-		return;
 	case CHOICE_WHOLE:
-		out_format(out, NULL,
-			   "%s changed a part of a field that the other write replaced as a whole, "
-			   "because its keys are unsorted or too many",
-			   loser);
-		return;
 	case CHOICE_LAYOUT:
-		out_format(out, NULL,
-			   "%s changed the field while the other side stored the object in another "
-			   "API version or encoding, and kedge cannot convert the value",
-			   loser);
-		return;
 	case CHOICE_REMOVED:
-		out_format(
-			out, NULL,
-			"%s removed the field while the other side changed it. The changed value "
-			"stays effective, which rules cannot change",
-			loser);
+		out_format(out, NULL, "%s %s", loser, losses[choice->rivals[at].reason]);
 		return;
 	}
 }

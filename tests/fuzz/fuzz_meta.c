@@ -3,10 +3,14 @@
  *
  * What must hold: what is not refused is a state in order; encoded again, beside this value or
  * beside none, it comes back the same; merged with itself it stays; what is visible of it is whole,
- * and a client's write of anything can be read. */
+ * and a client's write of anything can be read.  Its conflicts can be listed, and the versions of
+ * each cell can be united as a manager's entry. */
 #include "tests/fuzz/fuzz.h"
 
+#include "sync/core/ledger/combination.h"
 #include "sync/core/limits.h"
+#include "sync/core/merge/choice.h"
+#include "sync/core/merge/combinable.h"
 #include "sync/core/merge/meta.h"
 #include "sync/core/merge/visible.h"
 
@@ -98,6 +102,23 @@ static void must_be_written(struct arena *arena, const struct state *state,
 	fuzz_must(after.present && bytes_equal(after.value, value));
 }
 
+static void must_be_examined(struct arena *arena, const struct state *state)
+{
+	struct field_versions_found versions;
+	struct choices choices;
+
+	fuzz_must(!state_choices(state, &(struct policy){0}, arena, &choices));
+	if (!combination_is_possible(state))
+		return;
+	for (size_t at = 0; combinable_next_conflict(state, &at, &versions);)
+		fuzz_must(versions.cell && versions.count > 1 && !state_is_settled(state));
+	for (size_t i = 0; i < state->births->count; i++) {
+		struct column entry;
+
+		fuzz_must(!combinable_unite_manager(&state->births->cells[i], arena, &entry));
+	}
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct fuzz_input input = fuzz_input_of(data, size);
@@ -122,6 +143,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		must_come_back(&arena, &state, &shown);
 		must_come_back(&arena, &state, &nothing);
 		must_stay(&arena, &state);
+		must_be_examined(&arena, &state);
 		fuzz_must(!state_visible(&state, &(struct policy){0}, &arena, &visible));
 		must_be_written(&arena, &state, &visible, shown.value);
 	}

@@ -116,8 +116,8 @@ struct write {
 	const struct write_closes *closes; /* or NULL */
 	struct dot dot;
 	hlc_stamp stamp;
-	/* The peer had this writer's revisions up to here, and everything that the peer wrote before
-	 * has arrived.  0: unknown (removal.h). */
+	/* The peer had this writer's revisions up to here, and all that the peer wrote before has
+	 * arrived.  0: unknown (removal.h). */
 	int64_t peer_has;
 };
 

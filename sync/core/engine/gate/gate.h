@@ -147,7 +147,7 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 enum err gate_would_pass(struct merge *merge, const struct passing *passing, bool *ret_passes);
 
 /* Gives a reason, in static memory, if the combination of the key's versions must not be written
- * now.  `value` is that combination in any encoding.  The job must have called held_index_load(). */
+ * now.  `value` is that combination in any encoding.  It needs held_index_load(). */
 enum err gate_check_combination(struct engine *engine, struct open_key *open, struct bytes value,
 				struct bytes *ret_why);
 
