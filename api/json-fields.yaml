@@ -90,6 +90,9 @@ outputs:
         nothing-travels: >-
           The reason why no objects are replicated (text: `not-replicating`)
         certificate-expires: When the site's sync certificate expires
+        api-credential: >-
+          The state of [kedge's credential for the site's API server](security-details.md#the-api-credential):
+          `ready`, `requested`, `none` or `off`. Absent at a follower.
         pod-access, pod-access-namespaces, pod-access-sessions: >-
           The two options in effect, and the number of open sessions. Absent if pod access is off.
         pod-access-problem: Why pod access cannot work, and the remedy

@@ -37,11 +37,13 @@ SIM_OBJ += $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/pair/*.c))
 FLEET_SIM := $(OUT)/tests/sim/fleet/sim
 FLEET_SIM_OBJ := $(patsubst %.c,$(OUT)/%.o,$(wildcard tests/sim/fleet/*.c) tests/sim/quiet.c) \
 	$(patsubst %.c,$(OUT)/fleet/%.o,$(filter-out %/placement_definition.c sync/fleet/service/%,$(wildcard sync/fleet/*.c sync/fleet/*/*.c)))
+# kedge with a hook through which a test calls the site's API server.
+API_CALLER := $(OUT)/tests/sync/credential/caller
 FUZZERS := $(patsubst %.c,$(OUT)/%,$(wildcard tests/fuzz/fuzz_*.c))
 
 .PHONY: unit-programs test-programs
 unit-programs: $(UNIT)
-test-programs: $(UNIT) $(INTEROP) $(HUB_TESTS) $(DISK_TESTS) $(SLOWDISK) $(BENCH) $(SIM) $(FLEET_SIM)
+test-programs: $(UNIT) $(INTEROP) $(HUB_TESTS) $(DISK_TESTS) $(SLOWDISK) $(BENCH) $(SIM) $(FLEET_SIM) $(API_CALLER)
 
 $(OUT)/tests/unit/%: $(OUT)/tests/unit/%.o $(HARNESS) $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS) -lcmocka
@@ -52,6 +54,9 @@ $(OUT)/tests/unit/pair/test_catchup_retry: %: %.o $(OUT)/libkedge.a
 
 $(OUT)/tests/unit/pair/test_catchup_threads: %: %.o $(HARNESS) $(OUT)/libkedge.a
 	@$(LINK) -Wl,--wrap=pthread_create -o $@ $^ $(LIBS) -lcmocka
+
+$(API_CALLER): %: %.o $(OUT)/shim/app/main.o $(OUT)/libkedge.a
+	@$(LINK) -o $@ $^ $(LIBS)
 
 $(OUT)/tests/bench/sync: $(OUT)/tests/bench/sync.o $(OUT)/tests/unit/engine/engine_rig.o $(OUT)/libkedge.a
 	@$(LINK) -o $@ $^ $(LIBS) -lcmocka

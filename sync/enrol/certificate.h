@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* certificate.h - X.509 certificates: the hub's CA, its own, and those of sites.  Internal to
- * sync/enrol.
+ * sync.
  *
  * A serial number is 18 bytes: 01, the first 9 bytes of the key's fingerprint, 8 of chance.  So the
  * serial that a verified certificate has names its key, also where only the serial is known.

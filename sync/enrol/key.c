@@ -70,15 +70,25 @@ bool key_fingerprint(EVP_PKEY *key, uint8_t ret_fingerprint[KEY_FINGERPRINT_BYTE
 
 /* --- requests --------------------------------------------------------------------------------- */
 
+static bool add_name(X509_NAME *subject, const char *field, const char *text)
+{
+	return X509_NAME_add_entry_by_txt(subject, field, MBSTRING_ASC, (const uint8_t *)text, -1,
+					  -1, 0);
+}
+
 bool request_make(EVP_PKEY *key, const char *name, struct buffer *der)
+{
+	return request_make_in_group(key, NULL, name, der);
+}
+
+bool request_make_in_group(EVP_PKEY *key, const char *group, const char *name, struct buffer *der)
 {
 	X509_REQ *request = X509_REQ_new();
 	X509_NAME *subject = X509_NAME_new();
 	uint8_t *data = NULL;
 	int size = 0;
 	bool ok = request && subject && X509_REQ_set_version(request, X509_REQ_VERSION_1) &&
-		  X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const uint8_t *)name, -1,
-					     -1, 0) &&
+		  (!group || add_name(subject, "O", group)) && add_name(subject, "CN", name) &&
 		  X509_REQ_set_subject_name(request, subject) &&
 		  X509_REQ_set_pubkey(request, key) && X509_REQ_sign(request, key, EVP_sha256());
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* key.h - P-256 keys, requests for certificates, and proofs of a token.  Internal to sync/enrol.
+/* key.h - P-256 keys, requests for certificates, and proofs of a token.  Internal to sync.
  *
  * A key counts by its fingerprint, SHA-256 of its SubjectPublicKeyInfo.  Keys are taken in the one
  * encoding that kedge makes (named curve, whole point), so a key has one fingerprint.
@@ -24,6 +24,8 @@ bool key_fingerprint(EVP_PKEY *key, uint8_t ret_fingerprint[KEY_FINGERPRINT_BYTE
 
 /* PKCS#10, signed with the key. */
 bool request_make(EVP_PKEY *key, const char *name, struct buffer *der);
+/* The same with an organization, which Kubernetes reads as a group; NULL: none. */
+bool request_make_in_group(EVP_PKEY *key, const char *group, const char *name, struct buffer *der);
 /* The public key of a request that is signed with it; what else it says does not count. */
 EVP_PKEY *request_take(struct bytes der);
 

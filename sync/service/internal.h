@@ -15,6 +15,7 @@
 
 #include "sync/hub/etcd/etcd_usage.h"
 #include "sync/hub/hub.h"
+#include "sync/service/api_access.h"
 #include "sync/service/service.h"
 #include "sync/twin/access/settings.h"
 #include "sync/twin/access/token_files.h"
@@ -28,6 +29,7 @@ struct sync_service {
 	struct etcd_usage etcd_usage;
 	struct fleet fleet;
 	struct sync_hub hub;
+	struct api_access api;
 	struct access_settings access;
 	struct access_counters access_counters;
 	struct token_files *token_files;  /* NULL until pod-access-token-dir is read */

@@ -102,6 +102,7 @@ static void extend_host(struct engine_host *host)
 	host->receive_addresses = on_addresses;
 	host->access = pod_access_receive;
 	hub_room_extend_host(host);
+	api_access_extend_host(host);
 }
 
 static void configure_site(struct sync_daemon *daemon, struct daemon_site *site,
@@ -111,6 +112,7 @@ static void configure_site(struct sync_daemon *daemon, struct daemon_site *site,
 	config->conflict = on_conflict;
 	config->health = on_health;
 	config->extend_host = extend_host;
+	config->stopped = api_access_stop;
 	if (!daemon->hub)
 		registry_choose(daemon, site, config);
 }
@@ -162,6 +164,7 @@ static void on_timer(struct loop_timer *timer)
 		return;
 	fleet_date_set(&service->fleet, dates_tick(daemon));
 	publish_reported_sites(service);
+	api_access_tick(daemon);
 	if (sync_daemon_is_elsewhere(daemon)) {
 		fleet_forget(&service->fleet);
 		metrics_make(daemon);
@@ -475,6 +478,7 @@ void sync_daemon_free(struct sync_daemon *daemon)
 	cards_fini(&service->hub.cards);
 	events_fini(&daemon->events);
 	fleet_fini(&service->fleet);
+	api_access_fini(&service->api);
 	token_files_free(service->token_files);
 	buffer_fini(&service->metrics);
 	buffer_fini(&service->reported_sites);

@@ -35,6 +35,7 @@ void status_put(struct sync_daemon *daemon, struct out *out)
 {
 	status_put_role(daemon, out);
 	rule_warnings_put(daemon, out);
+	api_access_put_status(daemon, out);
 	pod_access_put_status(daemon, out);
 	out_begin_list(out, daemon->is_hub ? "sites" : "peers");
 	status_put_site_rows(daemon, out);

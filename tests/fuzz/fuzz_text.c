@@ -206,16 +206,16 @@ static void check_page(char *url)
 
 static void check_address(char *text)
 {
-	struct access_server server, again;
+	struct api_server server, again;
 	struct sockaddr_storage address;
 	char url[2 * HOST_PORT_BYTES];
 
 	if (presence_parse_virtual_ip(text, &address))
 		fuzz_must(address.ss_family == AF_INET || address.ss_family == AF_INET6);
-	if (!access_server_parse(text, &server))
+	if (!api_server_parse(text, &server))
 		return;
 	snprintf(url, sizeof(url), "https://%s", server.host_port);
-	fuzz_must(access_server_parse(url, &again) && !strcmp(server.ip, again.ip));
+	fuzz_must(api_server_parse(url, &again) && !strcmp(server.ip, again.ip));
 }
 
 static void check_hubs(struct bytes text)

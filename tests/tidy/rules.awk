@@ -11,7 +11,7 @@ BEGIN {
 	      " sync/core sync/core/causal sync/core/codec sync/core/object sync/core/reconcile sync/core/merge" \
 	      " sync/core/message sync/core/rules sync/core/ledger sync/core/engine" \
 	      " sync/twin/query sync/inspect sync/kube sync/link sync/enrol sync/etcd sync/mirror sync/fleet sync/undo" \
-	      " sync/twin/access sync/host sync/hub/etcd sync/hub sync/service" \
+	      " sync/apiclient sync/twin/access sync/host sync/hub/etcd sync/hub sync/service" \
 	      " shim/app/config shim/app/runtime shim/app/cli shim/app/status sync/twin/client" \
 	      " deploy/machine/system deploy/machine/doctor" \
 	      " shim/app/migrate shim/app/pair shim/app/repair shim/app/serve" \

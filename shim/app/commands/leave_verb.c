@@ -14,11 +14,13 @@
 #include "shim/pair/pair.h"
 #include "shim/store/files/data_files.h"
 #include "shim/store/files/datadir.h"
+#include "sync/apiclient/credential.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 static enum err check_role(const char *data_dir, const struct data_roles *roles, char *problem)
 {
@@ -42,9 +44,11 @@ static enum err check_role(const char *data_dir, const struct data_roles *roles,
  * an empty directory, which records that this is intended. */
 static enum err set_identity_aside(const char *data_dir, bool is_hub, char *problem)
 {
-	char path[PATH_MAX + 16];
+	char path[PATH_MAX + 32];
 	enum err e = ERR_OK;
 
+	snprintf(path, sizeof(path), "%s/sync/" API_CREDENTIAL_FILE, data_dir);
+	(void)unlink(path); /* If that fails, the certificate still expires within a day. */
 	snprintf(path, sizeof(path), is_hub ? "%s/sync/site.pem" : "%s/sync", data_dir);
 	if (is_hub ? !user_path_set_aside(path) : mkdir(path, 0700) && errno != EEXIST)
 		return problem_say(problem, ERR_STORAGE, "cannot change %.300s: %s", path,

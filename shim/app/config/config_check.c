@@ -293,14 +293,14 @@ static void check_pod_access(const struct config *config, struct findings *findi
 	const struct written written = {config_flag(CONFIG_pod_access), NULL,
 					config->origins[CONFIG_pod_access]};
 	const char *namespaces = config->pod_access_namespaces;
-	struct access_server server;
+	struct api_server server;
 
 	if (!rules_is_cover(bytes_of_string(namespaces)))
 		complain(config, CONFIG_pod_access_namespaces, findings,
 			 "use a list without spaces, such as shop,team-*, or \"*\" for all",
 			 "\"%.100s\" is not a list of namespaces of at most %d bytes", namespaces,
 			 COVER_BYTES_MAX);
-	if (!access_server_parse(config->pod_access_server, &server))
+	if (!api_server_parse(config->pod_access_server, &server))
 		complain(config, CONFIG_pod_access_server, findings,
 			 "use a URL such as https://127.0.0.1:6443",
 			 "the value is not an https URL with an IP address and a port");

@@ -111,6 +111,9 @@
 	  " learn them, and they are the default for new tokens.")                                 \
 	X("sync-events", sync_events, BOOL, "false",                                               \
 	  "Report sync conflicts as Kubernetes Events on the affected objects.")                   \
+	X("sync-api-credential", sync_api_credential, BOOL, "true",                                \
+	  "At a site, get a client certificate for the site's API server, through which kedge"     \
+	  " combines concurrent edits. If it is false, such edits stay conflicts.")                \
 	X("sync-proxy", sync_proxy, STRING, "",                                                    \
 	  "HTTP proxy for connections to the hub: http://HOST:PORT or none; default HTTPS_PROXY.") \
 	X("sync-proxy-credentials-file", sync_proxy_credentials_file, STRING, "",                  \
@@ -140,7 +143,9 @@
 	  "Namespaces to which --pod-access applies, such as `shop,team-*`, or `*` for all. By"    \
 	  " default, it applies to none.")                                                         \
 	X("pod-access-server", pod_access_server, STRING, "https://127.0.0.1:6443",                \
-	  "The site's own API server for --pod-access, as https://IP:PORT.")                       \
+	  "The site's own API server, as https://IP:PORT. If it is not set,"                       \
+	  " --sync-api-credential uses 127.0.0.1 and the target port of the Service"               \
+	  " default/kubernetes.")                                                                  \
 	X("pod-access-token-dir", pod_access_token_dir, STRING, "",                                \
 	  "Directory with the files token and ca.crt for --pod-access. By default, kedge reads"    \
 	  " the Secret kube-system/kedge-pod-access, which must not be encrypted.")

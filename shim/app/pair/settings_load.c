@@ -125,12 +125,15 @@ void pair_settings_load(struct pair_settings *settings, const struct config *con
 	    (int64_t)(config->keep_volumes_ns / NS_PER_SECOND));
 	add(settings, "keep-deleted", "%" PRId64 "s",
 	    (int64_t)(config->keep_deleted_ns / NS_PER_SECOND));
+	add_switch(settings, "sync-api-credential", config->sync_api_credential);
 }
 
 void pair_settings_reload(struct pair_settings *settings, const struct config *config)
 {
 	char text[SETTING_VALUE_BYTES];
 
+	pair_settings_set(settings, "sync-api-credential",
+			  config->sync_api_credential ? "on" : "off");
 	pair_settings_set(settings, "pod-access", config->pod_access);
 	pair_settings_set(settings, "pod-access-namespaces",
 			  describe_list(config->pod_access_namespaces, text));

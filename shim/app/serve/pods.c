@@ -9,11 +9,14 @@
 
 enum err pods_configure(struct program *program, const struct config *config)
 {
-	struct access_settings settings = {0};
+	struct access_settings settings = {.is_server_set =
+						   config->origins[CONFIG_pod_access_server].from !=
+						   CONFIG_FROM_DEFAULT,
+					   .has_credential = config->sync_api_credential};
 
 	if (!program->sync)
 		return ERR_OK;
-	if (access_server_parse(config->pod_access_server, &settings.server))
+	if (api_server_parse(config->pod_access_server, &settings.server))
 		settings.policy.level = access_level_parse(config->pod_access);
 	snprintf(settings.policy.namespaces, sizeof(settings.policy.namespaces), "%s",
 		 config->pod_access_namespaces);

@@ -43,6 +43,7 @@ static void take_pod_access(struct program *program, const struct config *fresh)
 
 	if (pods_configure(program, fresh))
 		return;
+	config->sync_api_credential = fresh->sync_api_credential;
 	has_changed = take_text(&config->pod_access, fresh->pod_access);
 	has_changed |= take_text(&config->pod_access_namespaces, fresh->pod_access_namespaces);
 	has_changed |= take_text(&config->pod_access_server, fresh->pod_access_server);

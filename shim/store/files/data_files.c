@@ -103,6 +103,7 @@ const struct data_file data_files[] = {
 	{"sync/revocations", .damage = DAMAGE_HARMLESS},
 	{"sync/joining.key", .damage = DAMAGE_HARMLESS},
 	{"sync/join-failure", .damage = DAMAGE_HARMLESS},
+	{"sync/api-client.pem", .damage = DAMAGE_HARMLESS},
 	{"sync/run", .damage = DAMAGE_HARMLESS},
 	{"sync/kept-out", .damage = DAMAGE_HARMLESS},
 	{"sync/prefix", .damage = DAMAGE_HARMLESS},

@@ -4,12 +4,11 @@
 #include "shim/base/base64.h"
 #include "shim/base/encoding.h"
 #include "shim/base/slice.h"
+#include "sync/apiclient/connection.h"
 #include "sync/core/object/object_json.h"
 #include "sync/core/rules/site_secrets.h"
 
 #include <ctype.h>
-#include <openssl/err.h>
-#include <openssl/x509v3.h>
 
 #define SECRET "Secret kube-system/" POD_ACCESS_SECRET
 
@@ -25,37 +24,10 @@ static bool take_token(struct access_account *account, struct bytes text)
 	return text.size && buffer_append(&account->token, text);
 }
 
-/* Not every API server has its loopback address in its certificate, but all have this name. */
-static int verify_server(int is_valid, X509_STORE_CTX *chain)
-{
-	if (is_valid || X509_STORE_CTX_get_error(chain) != X509_V_ERR_IP_ADDRESS_MISMATCH ||
-	    X509_check_host(X509_STORE_CTX_get0_cert(chain), "kubernetes.default.svc", 0, 0,
-			    NULL) != 1)
-		return is_valid;
-	X509_STORE_CTX_set_error(chain, X509_V_OK);
-	return 1;
-}
-
 static bool take_ca(struct access_account *account, struct bytes pem)
 {
-	BIO *input = BIO_new_mem_buf(pem.data, (int)pem.size);
-	char no_password[] = "";
-	bool has_any = false;
-	X509 *ca;
-
-	account->tls = input ? SSL_CTX_new(TLS_client_method()) : NULL;
-	while (account->tls && (ca = PEM_read_bio_X509(input, NULL, NULL, no_password))) {
-		has_any |= X509_STORE_add_cert(SSL_CTX_get_cert_store(account->tls), ca) == 1;
-		X509_free(ca);
-	}
-	BIO_free(input);
-	ERR_clear_error();
-	if (!has_any)
-		return false;
-	SSL_CTX_set_verify(account->tls, SSL_VERIFY_PEER, verify_server);
-	/* As in Kubernetes' own clients, the cluster's CA may be an intermediate one. */
-	X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(account->tls), X509_V_FLAG_PARTIAL_CHAIN);
-	return SSL_CTX_set_min_proto_version(account->tls, TLS1_2_VERSION) == 1;
+	account->tls = api_tls_new(pem);
+	return account->tls;
 }
 
 typedef bool take_fn(struct access_account *account, struct bytes text);

@@ -1,38 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/twin/access/response.h"
 
+#include "sync/apiclient/response.h"
 #include "sync/core/object/object_json.h"
 
 #include <ctype.h>
 
 #define MESSAGE_BYTES_SHOWN 340 /* leaves room for the remedy */
-
-struct api_response {
-	unsigned status; /* 0 until the head is complete */
-	bool is_complete;
-	struct buffer body;
-};
-
-static int on_head(http_parser *parser)
-{
-	struct api_response *response = parser->data;
-
-	response->status = parser->status_code;
-	return response->status < HTTP_STATUS_BAD_REQUEST ? -1 : 0; /* Only errors are read on. */
-}
-
-static int on_body(http_parser *parser, const char *at, size_t size)
-{
-	struct api_response *response = parser->data;
-
-	return !buffer_append(&response->body, bytes_of(at, size));
-}
-
-static int on_complete(http_parser *parser)
-{
-	((struct api_response *)parser->data)->is_complete = true;
-	return -1;
-}
 
 static const char *remedy_of(unsigned status)
 {
@@ -68,19 +42,17 @@ static void describe_refusal(const struct api_response *response, struct access_
 enum access_response access_response_check(enum access_verb verb, struct bytes received,
 					   bool is_final, struct access_error *error)
 {
-	static const http_parser_settings settings = {.on_headers_complete = on_head,
-						      .on_body = on_body,
-						      .on_message_complete = on_complete};
 	unsigned expected = verb == ACCESS_LOGS ? HTTP_STATUS_OK : HTTP_STATUS_SWITCHING_PROTOCOLS;
-	struct api_response response = {.body = BUFFER_INIT(ACCESS_RESPONSE_BYTES_MAX)};
 	enum access_response result = ACCESS_RESPONSE_REFUSED;
-	http_parser parser = {.data = &response};
+	struct api_response response;
+	bool needs_more;
 
-	http_parser_init(&parser, HTTP_RESPONSE);
-	http_parser_execute(&parser, &settings, (const char *)received.data, received.size);
+	api_response_init(&response, ACCESS_RESPONSE_BYTES_MAX);
+	response.stops_at_success = true;
+	needs_more = !received.size || api_response_parse(&response, received);
 	if (response.status == expected)
 		result = ACCESS_RESPONSE_ACCEPTED;
-	else if (!is_final && !response.is_complete && !parser.http_errno)
+	else if (!is_final && needs_more)
 		result = ACCESS_RESPONSE_INCOMPLETE;
 	else if (response.status)
 		describe_refusal(&response, error);

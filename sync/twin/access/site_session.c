@@ -3,24 +3,22 @@
 
 #include "sync/twin/access/response.h"
 
+#include <assert.h>
 #include <errno.h>
-#include <netinet/tcp.h>
-#include <openssl/err.h>
-#include <unistd.h>
 
 #define HEAD_BYTES_MAX (3 * ACCESS_REQUEST_BYTES_MAX + ACCESS_TOKEN_BYTES_MAX + KIB)
 #define NAMESPACE_BYTES 64
 
+static_assert(API_AGAIN == ACCESS_AGAIN, "a session returns the results of its connection");
+
 struct site_session {
 	struct access_session session;
 	struct access_usage usage;
-	struct access_server server;
+	struct api_server server;
 	char namespace[NAMESPACE_BYTES];
 	struct loop *loop;
 	struct loop_timer timer; /* for the response, and after the hub has ended the session */
-	uv_poll_t poll;
-	int fd;
-	SSL *tls;
+	struct api_connection connection;
 	struct buffer request; /* freed when it has been sent */
 	size_t request_sent;
 	struct buffer response; /* what was read before the session was accepted */
@@ -36,28 +34,13 @@ static struct site_session *owner_of(struct access_session *session)
 
 /* --- the connection --------------------------------------------------------------------------- */
 
-static ssize_t result_of(const struct site_session *site, int size)
-{
-	int reason = SSL_get_error(site->tls, size);
-
-	if (size > 0)
-		return size;
-	return reason == SSL_ERROR_WANT_READ || reason == SSL_ERROR_WANT_WRITE ? ACCESS_AGAIN : 0;
-}
-
-static ssize_t read_tls(struct site_session *site, void *to, size_t size)
-{
-	ERR_clear_error();
-	return result_of(site, SSL_read(site->tls, to, (int)size));
-}
-
 static ssize_t read_server(struct access_session *session, void *to, size_t size)
 {
 	struct site_session *site = owner_of(session);
 	size_t left = site->response.size - site->response_sent;
 
 	if (!left)
-		return read_tls(site, to, size);
+		return api_connection_read(&site->connection, to, size);
 	if (size > left)
 		size = left;
 	memcpy(to, buffer_bytes(&site->response).data + site->response_sent, size);
@@ -67,11 +50,7 @@ static ssize_t read_server(struct access_session *session, void *to, size_t size
 
 static ssize_t write_server(struct access_session *session, struct bytes data)
 {
-	struct site_session *site = owner_of(session);
-
-	ERR_clear_error();
-	errno = 0;
-	return result_of(site, SSL_write(site->tls, data.data, (int)data.size));
+	return api_connection_write(&owner_of(session)->connection, data);
 }
 
 static void wait_for_server(struct access_session *session, bool for_read, bool for_write)
@@ -80,16 +59,13 @@ static void wait_for_server(struct access_session *session, bool for_read, bool 
 
 	if (session->has_peer_ended && !site->timer.loop)
 		loop_timer_start(site->loop, &site->timer, ACCESS_LINGER_MS, 0);
-	uv_poll_start(&site->poll, (for_read ? UV_READABLE : 0) | (for_write ? UV_WRITABLE : 0),
-		      on_poll);
+	uv_poll_start(&site->connection.poll,
+		      (for_read ? UV_READABLE : 0) | (for_write ? UV_WRITABLE : 0), on_poll);
 }
 
 static void site_session_free(struct site_session *site)
 {
-	SSL_free(site->tls);
-	ERR_clear_error();
-	if (site->fd >= 0)
-		close(site->fd);
+	api_connection_fini(&site->connection);
 	buffer_fini(&site->request);
 	buffer_fini(&site->response);
 	free(site);
@@ -97,7 +73,7 @@ static void site_session_free(struct site_session *site)
 
 static void on_closed(uv_handle_t *handle)
 {
-	site_session_free(container_of(handle, struct site_session, poll));
+	site_session_free(container_of(handle, struct site_session, connection.poll));
 }
 
 static void close_server(struct access_session *session, const struct access_error *error)
@@ -106,21 +82,17 @@ static void close_server(struct access_session *session, const struct access_err
 
 	access_usage_ended(&site->usage, session, error);
 	loop_timer_stop(&site->timer);
-	uv_close((uv_handle_t *)&site->poll, on_closed);
+	uv_close((uv_handle_t *)&site->connection.poll, on_closed);
 }
 
 /* --- the request and its response ------------------------------------------------------------- */
 
 static bool fail_to_connect(const struct site_session *site, struct access_error *error)
 {
-	const char *cause = errno ? strerror(errno) : "the TLS handshake failed";
-
-	if (site->tls && SSL_get_verify_result(site->tls) != X509_V_OK)
-		cause = X509_verify_cert_error_string(SSL_get_verify_result(site->tls));
 	return access_fail(error, HTTP_STATUS_BAD_GATEWAY,
 			   "the site cannot connect to its API server at %s: %s. Check that "
 			   "Kubernetes runs there, and that `pod-access-server` is its address",
-			   site->server.host_port, cause);
+			   site->server.host_port, api_connection_cause(&site->connection));
 }
 
 /* The first write performs the handshake, so the token is sent only to a verified server. */
@@ -144,7 +116,8 @@ static enum access_response exchange(struct site_session *site, struct access_er
 	}
 	buffer_fini(&site->request);
 	while (result == ACCESS_RESPONSE_INCOMPLETE &&
-	       (size = read_tls(site, data, sizeof(data))) != ACCESS_AGAIN) {
+	       (size = api_connection_read(&site->connection, data, sizeof(data))) !=
+		       ACCESS_AGAIN) {
 		bool is_final =
 			!size || !buffer_append(&site->response, bytes_of(data, (size_t)size));
 
@@ -156,7 +129,7 @@ static enum access_response exchange(struct site_session *site, struct access_er
 
 static void on_poll(uv_poll_t *poll, int status, int events)
 {
-	struct site_session *site = container_of(poll, struct site_session, poll);
+	struct site_session *site = container_of(poll, struct site_session, connection.poll);
 	struct access_error error;
 
 	(void)status; /* The next read or write reports the error. */
@@ -167,8 +140,8 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 	}
 	switch (exchange(site, &error)) {
 	case ACCESS_RESPONSE_INCOMPLETE:
-		wait_for_server(&site->session, !SSL_want_write(site->tls),
-				SSL_want_write(site->tls));
+		wait_for_server(&site->session, !SSL_want_write(site->connection.tls),
+				SSL_want_write(site->connection.tls));
 		break;
 	case ACCESS_RESPONSE_ACCEPTED:
 		loop_timer_stop(&site->timer);
@@ -199,31 +172,15 @@ static void on_timeout(struct loop_timer *timer)
 /* On a failure, errno has the cause. */
 static bool dial(struct site_session *site, const struct access_account *account)
 {
-	const struct sockaddr_storage *address = &site->server.address;
 	struct bytes token = buffer_bytes(&account->token);
 
-	site->fd = socket(address->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (site->fd < 0)
-		return false;
-	setsockopt(site->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-	if (connect(site->fd, (const struct sockaddr *)address, sizeof(*address)) &&
-	    errno != EINPROGRESS)
-		return false;
-	site->tls = SSL_new(account->tls);
 	errno = ENOMEM;
-	if (!site->tls || SSL_set_fd(site->tls, site->fd) != 1 ||
-	    X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(site->tls), site->server.ip) != 1)
-		return false;
-	SSL_set_mode(site->tls, SSL_MODE_ENABLE_PARTIAL_WRITE |
-					SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
-					SSL_MODE_RELEASE_BUFFERS);
-	SSL_set_connect_state(site->tls);
 	return buffer_append_format(&site->request,
 				    "Host: %s\r\nUser-Agent: kedge-pod-access\r\n"
 				    "Authorization: Bearer %.*s\r\n\r\n",
 				    site->server.host_port, (int)token.size,
 				    (const char *)token.data) &&
-	       !uv_poll_init(loop_uv(site->loop), &site->poll, site->fd);
+	       api_connection_open(&site->connection, site->loop, &site->server, account->tls);
 }
 
 bool site_session_start(const struct site_session_config *config, const struct access_message *open,
@@ -245,7 +202,6 @@ bool site_session_start(const struct site_session_config *config, const struct a
 		.server = *config->server,
 		.loop = config->loop,
 		.timer.fn = on_timeout,
-		.fd = -1,
 		.request = BUFFER_INIT(HEAD_BYTES_MAX),
 		.response = BUFFER_INIT(ACCESS_RESPONSE_BYTES_MAX),
 	};

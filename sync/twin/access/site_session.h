@@ -16,7 +16,7 @@
 struct site_session_config {
 	struct loop *loop;
 	struct access_channel *channel;
-	const struct access_server *server;
+	const struct api_server *server;
 	const struct access_account *account;
 	const struct access_usage *usage;
 };

@@ -150,15 +150,15 @@ static void test_the_server_is_an_https_address(void **state)
 					      "https://127.0.0.1",
 					      "https://api:1",
 					      "https://[::1]:1/api"};
-	struct access_server server;
+	struct api_server server;
 
 	(void)state;
-	assert_true(access_server_parse("https://localhost:6443/", &server));
+	assert_true(api_server_parse("https://localhost:6443/", &server));
 	assert_string_equal(server.host_port, "127.0.0.1:6443");
-	assert_true(access_server_parse("https://[::1]:1", &server));
+	assert_true(api_server_parse("https://[::1]:1", &server));
 	assert_int_equal(server.address.ss_family, AF_INET6);
 	for (size_t i = 0; i < sizeof(invalid) / sizeof(*invalid); i++)
-		assert_false(access_server_parse(invalid[i], &server));
+		assert_false(api_server_parse(invalid[i], &server));
 }
 
 int main(void)
