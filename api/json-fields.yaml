@@ -27,7 +27,8 @@ outputs:
     sources: [shim/app/serve/answers.c, shim/app/serve/status_report.c, shim/output/problems.c,
               shim/app/pair/paired_report.c, sync/host/held_summary.c, sync/twin/client/hub_client.c,
               sync/host/rule_warnings.c, sync/host/site_status.c, sync/hub/etcd/hub_peers.c, sync/inspect/reply.c,
-              sync/service/conflicts.c, sync/service/pod_access.c, sync/service/status.c, sync/hub/fleet_rows.c]
+              sync/service/conflicts.c, sync/service/pod_access.c, sync/service/status.c, sync/hub/fleet_rows.c,
+              sync/service/api_access.c]
     tables:
       status:
         version, data-dir: The server's release and data directory

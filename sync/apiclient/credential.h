@@ -2,7 +2,7 @@
 /* credential.h - kedge's own key and client certificate for the site's API server, and the
  * CertificateSigningRequest that obtains the certificate.
  *
- * Ownership: a credential owns both members, and is empty when it is zeroed.  No I/O; any thread. */
+ * Ownership: a credential owns both members, and is empty if zeroed.  No I/O; any thread. */
 #ifndef SYNC_APICLIENT_CREDENTIAL_H
 #define SYNC_APICLIENT_CREDENTIAL_H
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the three kinds of test that a row can name.
+"""Runs the kinds of test that a row can name.
 
 A result needs both the exit status and a line of output, so that a test that is skipped or cannot start has none.
 """
@@ -69,6 +69,13 @@ class Scenario(Test):
         return [self.source, program, self.scenario]
 
 
+class CredentialScenario(Scenario):
+    program = "tests/sync/credential/caller"
+
+    def __init__(self, scenario):
+        super().__init__("tests/sync/credential/run.py", scenario)
+
+
 class FuzzTarget(Test):
     variant = "fuzz"
     success = r"^Done \d+ runs"
@@ -87,6 +94,7 @@ class FuzzTarget(Test):
 
 def test_of(mistake):
     try:
-        return {"unit": UnitTest, "run": Scenario, "fuzz": FuzzTarget}[mistake.kind](*mistake.test)
+        kinds = {"unit": UnitTest, "run": Scenario, "api": CredentialScenario, "fuzz": FuzzTarget}
+        return kinds[mistake.kind](*mistake.test)
     except TypeError as error:
         raise Failed("names no test: its last line has the wrong number of words") from error

@@ -4,7 +4,7 @@ import dataclasses
 import pathlib
 import re
 
-ROW = re.compile(r"([a-z0-9_/-]+): (.+)\n  file (\S+)\n  from (.+)\n  to(?:   (.+))?\n  (unit|fuzz|run ) (.+)")
+ROW = re.compile(r"([a-z0-9_/-]+): (.+)\n  file (\S+)\n  from (.+)\n  to(?:   (.+))?\n  (unit|fuzz|run |api ) (.+)")
 
 
 class Failed(Exception):

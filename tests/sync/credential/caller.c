@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* caller.c - turns kedge into a server whose calls to the API server a test chooses.
  *
- * It uses the engine's hooks in place of the engine.  The file DATA_DIR.call has a line with a count
- * and a method, a line with a path, and the body.  After that many calls, DATA_DIR.answer has the
- * last status and body.  DATA_DIR.state has the result of the hook api_state. */
+ * It uses the engine's hooks in place of the engine.  The file DATA_DIR.call has a line with a
+ * count and a method, a line with a path, and the body.  After that many calls, DATA_DIR.answer has
+ * the last status and body.  DATA_DIR.state has the result of the hook api_state. */
 #define api_access_tick real_api_access_tick
 #define engine_api_answered fake_engine_api_answered
 #include "sync/service/api_access.c" /* NOLINT(bugprone-suspicious-include) */
