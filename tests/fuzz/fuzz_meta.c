@@ -3,8 +3,8 @@
  *
  * What must hold: what is not refused is a state in order; encoded again, beside this value or
  * beside none, it comes back the same; merged with itself it stays; what is visible of it is whole,
- * and a client's write of anything can be read.  Its conflicts can be listed, and the versions of
- * each cell can be united as a manager's entry. */
+ * and a client's write of anything can be read.  Its conflicts can be listed, and its entries
+ * of managedFields can be merged. */
 #include "tests/fuzz/fuzz.h"
 
 #include "sync/core/ledger/combination.h"
@@ -12,6 +12,7 @@
 #include "sync/core/merge/choice.h"
 #include "sync/core/merge/combinable.h"
 #include "sync/core/merge/meta.h"
+#include "sync/core/merge/ownership.h"
 #include "sync/core/merge/visible.h"
 
 #define ARENA_BYTES (256 * MIB)
@@ -105,6 +106,7 @@ static void must_be_written(struct arena *arena, const struct state *state,
 static void must_be_examined(struct arena *arena, const struct state *state)
 {
 	struct field_versions_found versions;
+	struct state merged = *state;
 	struct choices choices;
 
 	fuzz_must(!state_choices(state, &(struct policy){0}, arena, &choices));
@@ -112,11 +114,8 @@ static void must_be_examined(struct arena *arena, const struct state *state)
 		return;
 	for (size_t at = 0; combinable_next_conflict(state, &at, &versions);)
 		fuzz_must(versions.cell && versions.count > 1 && !state_is_settled(state));
-	for (size_t i = 0; i < state->births->count; i++) {
-		struct column entry;
-
-		fuzz_must(!combinable_unite_manager(&state->births->cells[i], arena, &entry));
-	}
+	fuzz_must(!ownership_merge_all(&merged, &(struct sibling){0}, arena));
+	must_be_in_order(&merged);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -109,7 +109,41 @@ static bool unite_sets(struct work *work, const struct format *format, struct by
 	return put_fields(work, format, &all, set);
 }
 
+/* The set has no bytes afterwards if it has no member left. */
+static bool subtract_sets(struct work *work, const struct format *format, struct bytes *set,
+			  struct bytes other)
+{
+	struct items own = {0}, taken = {0};
+	size_t count = 0, at = 0;
+
+	if (!add_children(work, format, *set, &own) || !add_children(work, format, other, &taken))
+		return false;
+	qsort_r(own.list, own.count, sizeof(*own.list), compare_fields, (void *)format);
+	qsort_r(taken.list, taken.count, sizeof(*taken.list), compare_fields, (void *)format);
+	for (size_t i = 0; i < own.count; i++) {
+		struct item child = own.list[i];
+		bool is_taken;
+
+		while (at < taken.count && format->compare_fields(&taken.list[at], &child) < 0)
+			at++;
+		is_taken = at < taken.count && bytes_equal(taken.list[at].name, child.name);
+		if (is_taken && slice_is(child.name, "."))
+			continue;
+		if (is_taken && (!subtract_sets(work, format, &child.value, taken.list[at].value) ||
+				 (child.value.size && !put_field(work, format, &child))))
+			return false;
+		if (child.value.size)
+			own.list[count++] = child;
+	}
+	own.count = count == 1 && slice_is(own.list->name, ".") ? 0 : count;
+	*set = bytes_of(NULL, 0);
+	return !count || put_fields(work, format, &own, set);
+}
+
 /* --- entries ---------------------------------------------------------------------------------- */
+
+typedef bool set_operation_fn(struct work *work, const struct format *format, struct bytes *set,
+			      struct bytes other);
 
 /* Replaces a protobuf message that has one field with the contents of that field. */
 static bool unwrap(struct work *work, struct bytes *message)
@@ -133,18 +167,20 @@ static bool wrap(struct work *work, uint32_t number, struct bytes *contents)
 }
 
 /* In protobuf, the set is JSON text inside a message. */
-static bool unite_fields(struct work *work, const struct format *format, struct item *fields,
-			 struct bytes other)
+static bool change_set(struct work *work, const struct format *format, set_operation_fn *operation,
+		       struct item *sets[2])
 {
+	struct bytes *set = &sets[0]->value, other = sets[1]->value;
+
 	if (format->format != OBJECT_PROTO)
-		return unite_sets(work, format, &fields->value, other);
-	return unwrap(work, &fields->value) && unwrap(work, &other) &&
-	       unite_sets(work, &format_json, &fields->value, other) &&
-	       wrap(work, FIELDS_RAW, &fields->value);
+		return operation(work, format, set, other);
+	return unwrap(work, set) && unwrap(work, &other) &&
+	       operation(work, &format_json, set, other) &&
+	       (!set->size || wrap(work, FIELDS_RAW, set));
 }
 
-static bool unite_entries(struct work *work, const struct column *entry, struct bytes other,
-			  struct bytes *ret_united)
+static bool change_entry(struct work *work, set_operation_fn *operation, const struct column *entry,
+			 struct bytes other, struct bytes *ret_changed)
 {
 	const struct format *format = format_of(peek_metadata_format(&entry->id));
 	const struct column_id time_id = {.layout = entry->id.layout, .sub = BYTES_LITERAL("time")};
@@ -159,19 +195,34 @@ static bool unite_entries(struct work *work, const struct column *entry, struct 
 		sets[i] = items_find(&fields[i], format->format, "fieldsV1", ENTRY_FIELDS);
 		times[i] = items_find(&fields[i], format->format, "time", ENTRY_TIME);
 	}
-	if (times[0] && times[1] && scalar_compare(&time_id, times[0]->whole, times[1]->whole) < 0)
+	if (operation == unite_sets && times[0] && times[1] &&
+	    scalar_compare(&time_id, times[0]->whole, times[1]->whole) < 0)
 		*times[0] = *times[1];
-	return sets[0] && sets[1] && unite_fields(work, format, sets[0], sets[1]->value) &&
-	       put_field(work, format, sets[0]) && put_fields(work, format, fields, ret_united) &&
-	       (format->format != OBJECT_PROTO || wrap(work, ENTRY_LIST, ret_united));
+	if (!sets[0] || !sets[1] || !change_set(work, format, operation, sets))
+		return false;
+	*ret_changed = bytes_of(NULL, 0);
+	return !sets[0]->value.size ||
+	       (put_field(work, format, sets[0]) && put_fields(work, format, fields, ret_changed) &&
+		(format->format != OBJECT_PROTO || wrap(work, ENTRY_LIST, ret_changed)));
+}
+
+static enum err change(struct column *entry, set_operation_fn *operation, struct bytes other,
+		       struct arena *arena)
+{
+	struct work work = {.arena = arena};
+	struct bytes changed;
+
+	if (change_entry(&work, operation, entry, other, &changed))
+		entry->bytes = changed;
+	return work.no_memory ? fault(ERR_NOMEM, "an entry of managedFields") : ERR_OK;
 }
 
 enum err managers_unite(struct column *entry, struct bytes other, struct arena *arena)
 {
-	struct work work = {.arena = arena};
-	struct bytes united;
+	return bytes_equal(entry->bytes, other) ? ERR_OK : change(entry, unite_sets, other, arena);
+}
 
-	if (!bytes_equal(entry->bytes, other) && unite_entries(&work, entry, other, &united))
-		entry->bytes = united;
-	return work.no_memory ? fault(ERR_NOMEM, "an entry of managedFields") : ERR_OK;
+enum err managers_subtract(struct column *entry, struct bytes other, struct arena *arena)
+{
+	return change(entry, subtract_sets, other, arena);
 }

@@ -20,5 +20,8 @@ enum err managers_time(const struct column *entry, struct arena *arena, struct b
 /* Adds the fields of `other`, another version of the entry, and keeps the later time.  The entry
  * stays as it is if one of the two is malformed. */
 enum err managers_unite(struct column *entry, struct bytes other, struct arena *arena);
+/* Removes the fields of `other`, which may be any entry.  The entry has no bytes if no field is
+ * left, and stays as it is if one of the two is malformed. */
+enum err managers_subtract(struct column *entry, struct bytes other, struct arena *arena);
 
 #endif

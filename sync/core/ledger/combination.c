@@ -7,6 +7,7 @@
 #include "sync/core/codec/template_generation.h"
 #include "sync/core/ledger/siblings.h"
 #include "sync/core/merge/combinable.h"
+#include "sync/core/merge/ownership.h"
 #include "sync/core/merge/view.h"
 #include "sync/core/reconcile/digest.h"
 
@@ -69,7 +70,6 @@ bool combination_find(const struct state *state, struct spec_bases *bases,
 static enum err choose(const struct combination *combination, enum combine_side side,
 		       struct sibling write, struct arena *arena, struct state *ret_state)
 {
-	const struct birth *birth = combination->state->births;
 	enum err e = ERR_OK;
 
 	*ret_state = *combination->state;
@@ -82,17 +82,7 @@ static enum err choose(const struct combination *combination, enum combine_side 
 			write.value = field->versions[COMBINE_THEIRS].value;
 		e = combinable_overwrite(ret_state, &field->id, &write, arena);
 	}
-	for (size_t i = 0; !e && i < birth->count; i++) {
-		struct column entry;
-
-		if (birth->cells[i].count == 1 || !managers_name(&birth->cells[i].id).data)
-			continue;
-		e = combinable_unite_manager(&birth->cells[i], arena, &entry);
-		write.value = entry.bytes;
-		if (!e)
-			e = combinable_overwrite(ret_state, &entry.id, &write, arena);
-	}
-	return e;
+	return e ? e : ownership_merge_all(ret_state, &write, arena);
 }
 
 enum err combination_value(const struct combination *combination, enum combine_side side,

@@ -94,6 +94,16 @@ enum err key_write(struct stamper *stamper, struct space_apply *apply, const str
 
 /* --- a key that the writer has opened --------------------------------------------------------- */
 
+enum err key_begin_own_write(struct stamper *stamper, struct space_apply *apply,
+			     struct sibling *ret_write)
+{
+	enum err e = space_next_revision(apply);
+
+	*ret_write =
+		(struct sibling){.dot = {identity_self(stamper->identity), space_revision(apply)}};
+	return e ? e : stamper_stamp(stamper, apply, &ret_write->stamp);
+}
+
 enum err key_open(struct stamper *stamper, struct space_apply *apply, struct bytes key,
 		  struct open_key *ret_open)
 {

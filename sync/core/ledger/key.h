@@ -62,6 +62,10 @@ struct key_write {
 enum err key_write(struct stamper *stamper, struct space_apply *apply, const struct key_write *row,
 		   struct row_meta *meta, struct arena *arena);
 
+/* Begins a revision for a write that the engine makes itself, and returns its dot and stamp. */
+enum err key_begin_own_write(struct stamper *stamper, struct space_apply *apply,
+			     struct sibling *ret_write);
+
 /* --- a key that the writer has opened --------------------------------------------------------- */
 
 struct open_key {

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/merge/combinable.h"
 
-#include "sync/core/codec/managers.h"
 #include "sync/core/merge/removal.h"
 #include "sync/core/merge/view.h"
 
@@ -109,15 +108,4 @@ enum err combinable_overwrite(struct state *state, const struct column_id *id,
 	}
 	state->births = birth;
 	return ERR_OK;
-}
-
-enum err combinable_unite_manager(const struct cell *cell, struct arena *arena,
-				  struct column *ret_entry)
-{
-	enum err e = ERR_OK;
-
-	*ret_entry = (struct column){cell->id, cell->siblings->value};
-	for (size_t i = 1; !e && i < cell->count; i++)
-		e = managers_unite(ret_entry, cell->siblings[i].value, arena);
-	return e;
 }

@@ -33,8 +33,5 @@ bool combinable_next_conflict(const struct state *state, size_t *at,
  * is absent afterwards.  The state that `state` was copied from does not change. */
 enum err combinable_overwrite(struct state *state, const struct column_id *id,
 			      const struct sibling *version, struct arena *arena);
-/* Returns a manager's entry with the fields of all its versions (sync/core/codec/managers.h). */
-enum err combinable_unite_manager(const struct cell *cell, struct arena *arena,
-				  struct column *ret_entry);
 
 #endif

@@ -209,16 +209,31 @@ static void edit_managed(const char *site_managers)
 	deliver();
 }
 
-static void test_each_manager_keeps_the_fields_of_both_sides(void **state)
+#define KUBECTL(fields) MANAGER("kubectl", "Update", "3", "\"f:spec\":{" fields "}")
+
+/* The site's kubectl has taken the field b from Helm. */
+static void test_each_field_stays_with_the_manager_that_set_it(void **state)
 {
 	(void)state;
 	transfer = BY_WINDOW;
-	edit_managed(MANAGERS(HELM("1", OWNS("a")) "," MANAGER("kubectl", "Update", "3",
-							       "\"f:spec\":{" OWNS("paused") "}")));
+	edit_managed(MANAGERS(HELM("1", OWNS("a")) "," KUBECTL(OWNS("b") "," OWNS("paused"))));
 	serve_api();
-	assert_true(shows(site, WEB, HELM("2", OWNS("a") "," OWNS("b") "," OWNS("template"))));
-	assert_true(shows(site, WEB, "\"kubectl\""));
+	assert_true(shows(site, WEB, HELM("2", OWNS("a") "," OWNS("template"))));
+	assert_true(shows(site, WEB, KUBECTL(OWNS("b") "," OWNS("paused"))));
 	expect_combined();
+}
+
+static void test_the_manager_of_a_losing_edit_takes_no_field(void **state)
+{
+	(void)state;
+	transfer = BY_WINDOW;
+	edit_managed(MANAGERS(HELM("1", OWNS("a") "," OWNS("c")) "," KUBECTL(OWNS("b"))));
+	api.refusal = 422;
+	expect_conflict("the server's reason");
+	assert_true(shows(hub, WEB,
+			  HELM("2", OWNS("a") "," OWNS("b") "," OWNS("c") "," OWNS("template"))));
+	assert_false(shows(hub, WEB, "kubectl"));
+	finish();
 }
 
 static void test_an_outdated_manager_does_not_win_without_an_api_server(void **state)
@@ -408,7 +423,8 @@ int main(void)
 		cmocka_unit_test(test_a_write_of_the_site_meanwhile_is_combined_too),
 		cmocka_unit_test(test_an_outdated_combination_is_not_stored),
 		cmocka_unit_test(test_a_removed_list_and_an_absent_one_are_combined),
-		cmocka_unit_test(test_each_manager_keeps_the_fields_of_both_sides),
+		cmocka_unit_test(test_each_field_stays_with_the_manager_that_set_it),
+		cmocka_unit_test(test_the_manager_of_a_losing_edit_takes_no_field),
 		cmocka_unit_test(test_an_outdated_manager_does_not_win_without_an_api_server),
 		cmocka_unit_test(test_a_manager_outlives_its_losing_spec),
 		cmocka_unit_test(test_two_applied_manifests_stay_a_conflict),

@@ -39,13 +39,13 @@ static enum err stamp_as_new(struct open_key *open)
 				open->row.kv.lease, false,	  &open->row};
 	struct key_policy policy;
 	enum group group;
-	enum err e = space_next_revision(open->apply);
+	struct sibling own;
+	enum err e = key_begin_own_write(stamper, open->apply, &own);
 
-	write.dot = (struct dot){identity_self(stamper->identity), space_revision(open->apply)};
+	write.dot = own.dot;
+	write.stamp = own.stamp;
 	scope_policy(stamper->scope, open->key, &policy);
 	scope_has(stamper->scope, open->key, &group);
-	if (!e)
-		e = stamper_stamp(stamper, open->apply, &write.stamp);
 	if (!e)
 		e = service_token_remove(stamper, write.value, &open->arena, &meta.overlaid,
 					 &write.value);

@@ -7,6 +7,7 @@
 #include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/unseen.h"
 #include "sync/core/merge/combinable.h"
+#include "sync/core/merge/ownership.h"
 #include "sync/core/merge/removal.h"
 #include "sync/core/merge/view.h"
 
@@ -16,22 +17,13 @@
 
 /* --- the site's own writes -------------------------------------------------------------------- */
 
-/* Replaces all versions of a column that the only birth has. */
-static enum err overwrite(struct spec_merge *spec_merge, const struct policy *policy,
-			  const struct column *column)
+/* Makes the state, which `write` has changed, the result of the merge. */
+static enum err take_write(struct spec_merge *spec_merge, const struct policy *policy,
+			   const struct sibling *write, const struct state *state)
 {
-	struct merge *merge = spec_merge->merge;
-	struct sibling version = {.value = column->bytes};
-	enum err e = space_next_revision(merge->apply);
-
-	version.dot = spec_merge->dot = (struct dot){
-		identity_self(merge->engine->stamper->identity), space_revision(merge->apply)};
-	if (!e)
-		e = stamper_stamp(merge->engine->stamper, merge->apply, &version.stamp);
-	if (!e)
-		e = combinable_overwrite(&spec_merge->state, &column->id, &version, &merge->arena);
-	return e ? e
-		 : state_visible(&spec_merge->state, policy, &merge->arena, &spec_merge->visible);
+	spec_merge->dot = write->dot;
+	spec_merge->state = *state;
+	return state_visible(state, policy, &spec_merge->merge->arena, &spec_merge->visible);
 }
 
 static enum err raise_template_generation(struct spec_merge *spec_merge,
@@ -39,42 +31,40 @@ static enum err raise_template_generation(struct spec_merge *spec_merge,
 {
 	struct arena *arena = &spec_merge->merge->arena;
 	struct object before, after;
+	struct state state = spec_merge->state;
 	struct column column = {0};
+	struct sibling write;
 	enum err e = object_split(spec_merge->passing->row->kv.value, arena, &before);
 
 	if (!e)
 		e = object_split(spec_merge->visible.value, arena, &after);
 	if (!e)
 		e = template_generation_raise(&before, &after, false, arena, &column);
-	return e || !column.bytes.size ? e : overwrite(spec_merge, policy, &column);
+	if (e || !column.bytes.size)
+		return e;
+	e = key_begin_own_write(spec_merge->merge->engine->stamper, spec_merge->merge->apply,
+				&write);
+	write.value = column.bytes;
+	if (!e)
+		e = combinable_overwrite(&state, &column.id, &write, arena);
+	return e ? e : take_write(spec_merge, policy, &write, &state);
 }
 
-/* This also restores an entry that is hidden because it was written with a spec that has lost.  The
- * entries of an object that wins as a whole belong to their version. */
-static enum err unite_managers(struct spec_merge *spec_merge, const struct policy *policy)
+/* Most merges change no entry, and must not end the revision, so the first run only finds out. */
+static enum err merge_ownership(struct spec_merge *spec_merge, const struct policy *policy)
 {
-	const struct birth *birth = spec_merge->passing->merged->births;
-	const struct cell *types = birth_cell(birth, &(struct column_id){.part = PART_TYPE});
-	struct arena *arena = &spec_merge->merge->arena;
-	struct object_type type;
-	struct object shown;
-	enum err e;
+	struct merge *merge = spec_merge->merge;
+	struct state state = spec_merge->state;
+	struct sibling write = {0};
+	enum err e = ownership_merge_effective(&state, policy, &write, &merge->arena);
 
-	if (!types || (policy->atomic && types->count > 1) ||
-	    !object_type_read(types->siblings->value, &type))
-		return ERR_OK;
-	e = object_split(spec_merge->visible.value, arena, &shown);
-	for (size_t i = 0; !e && shown.format == type.format && i < birth->count; i++) {
-		const struct cell *cell = &birth->cells[i];
-		struct column entry;
-
-		if (!managers_name(&cell->id).data || cell->id.layout != type.metadata_layout)
-			continue;
-		e = combinable_unite_manager(cell, arena, &entry);
-		if (!e && !object_has(&shown, &entry.id, entry.bytes))
-			e = overwrite(spec_merge, policy, &entry);
-	}
-	return e;
+	if (e || state.births == spec_merge->state.births)
+		return e;
+	state = spec_merge->state;
+	e = key_begin_own_write(merge->engine->stamper, merge->apply, &write);
+	if (!e)
+		e = ownership_merge_effective(&state, policy, &write, &merge->arena);
+	return e ? e : take_write(spec_merge, policy, &write, &state);
 }
 
 /* --- the proof of the ancestor ---------------------------------------------------------------- */
@@ -247,8 +237,8 @@ static enum err decide_edited(struct spec_merge *spec_merge, const struct key_po
 	if (e || (ret_held->why.size && ret_held->cause == HELD_UNFIT))
 		return e;
 	spec_merge->merge->counts.combination_holds += combination_is_held(ret_held);
-	if (has_versions)
-		e = unite_managers(spec_merge, &policy->policy);
+	if (has_versions && !combination_is_held(ret_held))
+		e = merge_ownership(spec_merge, &policy->policy);
 	if (!e && slice_is(policy->subject.key.resource, "daemonsets") &&
 	    spec_base_is_of_kind(&policy->subject))
 		e = raise_template_generation(spec_merge, &policy->policy);

@@ -10,8 +10,8 @@
  * The site also makes two writes of its own in the row of the merge.  To the hub they are ordinary
  * writes, so all releases select the same effective value.
  *
- * - Each manager in managedFields gets the fields that it owns on either side.  An entry that lacks
- *   a field would keep a later apply from removing it.
+ * - The versions of each entry in managedFields are merged (sync/core/merge/ownership.h).  For a
+ *   change that waits for its combination, that happens when the wait ends.
  * - A DaemonSet whose template changes gets a new number, so that its Pods roll
  *   (sync/core/codec/template_generation.h).
  *

@@ -5,6 +5,7 @@
 #include "sync/core/engine/gate/held_index.h"
 #include "sync/core/engine/key_report.h"
 #include "sync/core/ledger/combination.h"
+#include "sync/core/merge/ownership.h"
 
 #define ENDS_PER_JOB 64 /* Clients wait for the job. */
 
@@ -19,6 +20,34 @@ struct hold_job {
 	enum err e;
 };
 
+/* The merge has left this to the combination, which would have made both sides' entries effective.
+ * Clients do not see the row. */
+static enum err merge_ownership(struct open_key *open)
+{
+	struct stamper *stamper = open->stamper;
+	struct key_write row = {open->key,	    &open->state, key_shown(&open->row),
+				open->row.kv.lease, false,	  &open->row};
+	const struct birth *before;
+	struct key_policy policy;
+	struct sibling write;
+	enum err e = key_read_state(open, NULL);
+
+	if (e || open->state.count != 1 || open->row.is_lost)
+		return e;
+	before = open->state.births;
+	scope_policy(stamper->scope, open->key, &policy);
+	e = key_begin_own_write(stamper, open->apply, &write);
+	if (!e)
+		e = ownership_merge_effective(&open->state, &policy.policy, &write, &open->arena);
+	if (e || open->state.births == before)
+		return e;
+	atomic_store(&stamper->written[policy.subject.rule->group], write.dot.revision);
+	e = key_write(stamper, open->apply, &row,
+		      &(struct row_meta){.merged = true, .touches = &write.dot, .touch_count = 1},
+		      &open->arena);
+	return e ? e : space_get(open->apply, open->key, &open->row);
+}
+
 /* If the key cannot be shown, it stays held for an operator. */
 enum err combination_hold_end(struct engine *engine, struct open_key *open, bool *ret_was_held)
 {
@@ -28,7 +57,9 @@ enum err combination_hold_end(struct engine *engine, struct open_key *open, bool
 	*ret_was_held = !e && combination_is_held(&held);
 	if (!*ret_was_held)
 		return e;
-	e = show_reviewed(engine, open);
+	e = merge_ownership(open);
+	if (!e)
+		e = show_reviewed(engine, open);
 	if (!e || e == ERR_MALFORMED)
 		e = held_record_get(open->stamper, open->apply, open->key, &held);
 	if (e || !combination_is_held(&held))

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/core/merge/ownership.h"
+
+#include "sync/core/codec/managers.h"
+#include "sync/core/merge/combinable.h"
+
+#include <assert.h>
+
+#define RIVALS_MAX 32 /* other entries that are compared with one; an API server keeps about ten */
+
+struct ownership_merge {
+	const struct birth *birth;
+	const struct object *effective; /* NULL: every entry is */
+	struct arena *arena;
+};
+
+static bool is_effective(const struct ownership_merge *merge, const struct cell *cell)
+{
+	const struct object *object = merge->effective;
+
+	return !object ||
+	       column_id_find(object->columns, object->count, sizeof(*object->columns), &cell->id);
+}
+
+/* Removes from `entry` what `rival` owns on the side of `other`, where `other` does not own it. */
+static enum err remove_taken(const struct ownership_merge *merge, const struct cell *rival,
+			     const struct sibling *other, struct column *entry)
+{
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && entry->bytes.size && i < rival->count; i++) {
+		struct column taken = {rival->id, rival->siblings[i].value};
+
+		if (actor_compare(&rival->siblings[i].dot.actor, &other->dot.actor))
+			continue;
+		e = managers_subtract(&taken, other->value, merge->arena);
+		if (!e && taken.bytes.size)
+			e = managers_subtract(entry, taken.bytes, merge->arena);
+	}
+	return e;
+}
+
+static enum err find_kept(const struct ownership_merge *merge, const struct cell *cell, size_t at,
+			  struct column *ret_entry)
+{
+	size_t rivals = 0;
+	enum err e = ERR_OK;
+
+	*ret_entry = (struct column){cell->id, cell->siblings[at].value};
+	for (size_t i = 0; !e && cell->count == 2 && i < merge->birth->count; i++) {
+		const struct cell *rival = &merge->birth->cells[i];
+
+		if (rival != cell && managers_name(&rival->id).data && is_effective(merge, rival) &&
+		    rivals++ < RIVALS_MAX)
+			e = remove_taken(merge, rival, &cell->siblings[!at], ret_entry);
+	}
+	return e;
+}
+
+/* The result has no bytes if the manager has lost all its fields. */
+static enum err merge_entry(const struct ownership_merge *merge, const struct cell *cell,
+			    struct bytes *ret_entry)
+{
+	struct column merged = {.id = cell->id};
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && i < cell->count; i++) {
+		struct column kept;
+
+		e = find_kept(merge, cell, i, &kept);
+		if (!merged.bytes.size)
+			merged = kept;
+		else if (!e && kept.bytes.size)
+			e = managers_unite(&merged, kept.bytes, merge->arena);
+	}
+	*ret_entry = merged.bytes;
+	return e;
+}
+
+static bool has_different_versions(const struct cell *cell)
+{
+	for (size_t i = 1; i < cell->count; i++)
+		if (!bytes_equal(cell->siblings[i].value, cell->siblings->value))
+			return true;
+	return false;
+}
+
+static enum err merge_entries(const struct ownership_merge *merge, uint32_t layout,
+			      const struct sibling *write, struct state *state)
+{
+	struct sibling version = *write;
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; !e && i < merge->birth->count; i++) {
+		const struct cell *cell = &merge->birth->cells[i];
+
+		if (!managers_name(&cell->id).data || cell->id.layout != layout ||
+		    (is_effective(merge, cell) ? !has_different_versions(cell)
+					       : !managers_is_applier(&cell->id)))
+			continue;
+		e = merge_entry(merge, cell, &version.value);
+		if (!e)
+			e = combinable_overwrite(state, &cell->id, &version, merge->arena);
+	}
+	return e;
+}
+
+/* Returns the cell of the type, or NULL if the state has none that can be read. */
+static const struct cell *read_type(const struct state *state, struct object_type *ret_type)
+{
+	const struct cell *types;
+
+	assert(state->count == 1);
+	types = birth_cell(state->births, &(struct column_id){.part = PART_TYPE});
+	return types && object_type_read(types->siblings->value, ret_type) ? types : NULL;
+}
+
+enum err ownership_merge_all(struct state *state, const struct sibling *write, struct arena *arena)
+{
+	const struct ownership_merge merge = {state->births, NULL, arena};
+	struct object_type type;
+
+	return read_type(state, &type) ? merge_entries(&merge, type.metadata_layout, write, state)
+				       : ERR_OK;
+}
+
+enum err ownership_merge_effective(struct state *state, const struct policy *policy,
+				   const struct sibling *write, struct arena *arena)
+{
+	struct object effective;
+	const struct ownership_merge merge = {state->births, &effective, arena};
+	struct object_type type;
+	const struct cell *types = read_type(state, &type);
+	struct visible visible;
+	enum err e;
+
+	if (!types || (policy->atomic && types->count > 1))
+		return ERR_OK;
+	e = state_visible(state, policy, arena, &visible);
+	if (!e && visible.present)
+		e = object_split(visible.value, arena, &effective);
+	if (e || !visible.present || effective.format != type.format)
+		return e;
+	return merge_entries(&merge, type.metadata_layout, write, state);
+}
