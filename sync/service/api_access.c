@@ -123,9 +123,9 @@ static const char *read_ca(struct api_reading *reading)
 	json_decref(map);
 	if (json_string_length(api->ca))
 		return NULL;
-	return exists ? LACKS "the ConfigMap kube-system/kube-root-ca.crt is encrypted, is empty, "
-			      "or has replicated. Exclude ConfigMaps from encryption and this one "
-			      "from the rule file, and then delete it."
+	return exists ? LACKS "the ConfigMap kube-system/kube-root-ca.crt is encrypted, has "
+			      "replicated, or is empty. Check the encryption settings, the rule "
+			      "file and kube-controller-manager's --root-ca-file, then delete it."
 		      : LACKS "the ConfigMap kube-system/kube-root-ca.crt does not exist. Check "
 			      "that kube-controller-manager runs at the site.";
 }

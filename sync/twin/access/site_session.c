@@ -9,6 +9,7 @@
 #define HEAD_BYTES_MAX (3 * ACCESS_REQUEST_BYTES_MAX + ACCESS_TOKEN_BYTES_MAX + KIB)
 #define NAMESPACE_BYTES 64
 
+/* NOLINTNEXTLINE(misc-redundant-expression) */
 static_assert(API_AGAIN == ACCESS_AGAIN, "a session returns the results of its connection");
 
 struct site_session {

@@ -20,9 +20,9 @@ import threading
 import time
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[2] / name) for name in ("lib", "sync/controllers")]
-from checks import eventually, happens, require, soon
-from machines import ROOT, TWIN, Member, alerts, encode, run_all, single, start_hub, status, values
-from programs import GO_ENVIRONMENT, NO_COMPACTION, Api, Program, SiteApiServer, kube_bin, port
+from checks import eventually, happens, require, soon  # noqa: E402
+from machines import ROOT, TWIN, Member, alerts, encode, run_all, single, start_hub, status, values  # noqa: E402
+from programs import GO_ENVIRONMENT, NO_COMPACTION, Api, Program, SiteApiServer, kube_bin, port  # noqa: E402
 
 CA, SERVICE = "configmaps/kube-system/kube-root-ca.crt", "services/specs/default/kubernetes"
 REQUEST = "certificatesigningrequests/kedge-api-client"
@@ -68,7 +68,8 @@ def call(member, *request, **options):
 
 def answers(member, wanted, words, *request, **options):
     number, text = call(member, *request, **options)
-    require(f"{request[:2]} gives {wanted} and '{words}', not {number} {text[:300]}", number == wanted and words in text)
+    require(f"{request[:2]} gives {wanted} and '{words}', not {number} {text[:300]}",
+            number == wanted and words in text)
     return text
 
 
@@ -118,7 +119,7 @@ class Cluster:
         self.manager.spawn(kube_bin() + "/kube-controller-manager", "--kubeconfig", self.pki / "admin.conf",
                            "--controllers", ",".join(name + "-controller" for name in names), "--leader-elect=false",
                            "--secure-port=0", "--flex-volume-plugin-dir", self.manager.directory,
-                           "--cluster-signing-cert-file", self.pki / "ca.crt",
+                           "--root-ca-file", self.pki / "ca.crt", "--cluster-signing-cert-file", self.pki / "ca.crt",
                            "--cluster-signing-key-file", self.pki / "ca.key")
 
 
@@ -173,8 +174,8 @@ def kubernetes(site):
     a.start()
     site.in_sync()
     a.stop()
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
-                    "/CN=old", "-keyout", key_file(a), "-out", site.directory / "old.crt"], check=True,
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                    "-subj", "/CN=old", "-keyout", key_file(a), "-out", site.directory / "old.crt"], check=True,
                    capture_output=True)
     key_file(a).write_text(key_file(a).read_text() + (site.directory / "old.crt").read_text())
     a.start()
