@@ -268,6 +268,7 @@ outputs:
         value, bytes: The value and its size. The values of Secrets require `--full`.
         absent: True if this version of an object that wins as a whole lacks the field. There is no `value` then.
         held: Why a change of the object is pending, if one is
+        not-combined: Why the two changes are not [combined](sync-rules.md#combinations)
         resent: A note that a write to the object may be from before a rollback
         more: A note that a list was cut off
         quiet: Fields that were written concurrently but need no decision
@@ -286,6 +287,7 @@ outputs:
         key, columns: The object, and one entry for each field in conflict
         column, shown: The name of the field, and its effective version
         held: Why a change of the object is pending, if one is
+        not-combined: Why the two changes are not [combined](sync-rules.md#combinations)
         rule, because: The rule that applies, and why that version won
         changes: The ways to change the outcome
 
