@@ -28,10 +28,10 @@ for topology in machines twin etcd; do
 		>"$logs/slow-$topology" 2>&1
 done
 # Only about one seed in a thousand reaches these states, so every run includes them.
-"$program" --topology etcd --seed 6401835 >"$logs/partial-twin-of-restored-site" 2>&1
-"$program" --topology etcd --slow-links --seed 8100019 >"$logs/watch-breaks-in-gap" 2>&1
-"$program" --topology etcd --seed 7300841 >"$logs/full-mirror-refuses-a-put" 2>&1
-"$program" --topology etcd --seed 7300120 >"$logs/empty-window-is-refused" 2>&1
+"$program" --basic-edits --topology etcd --seed 6401835 >"$logs/partial-twin-of-restored-site" 2>&1
+"$program" --basic-edits --topology etcd --slow-links --seed 8100019 >"$logs/watch-breaks-in-gap" 2>&1
+"$program" --basic-edits --topology etcd --seed 7300841 >"$logs/full-mirror-refuses-a-put" 2>&1
+"$program" --basic-edits --topology etcd --seed 7300120 >"$logs/empty-window-is-refused" 2>&1
 for log in "$logs"/*; do
 	cat "$log"
 	line=$(tail -n 1 "$log")

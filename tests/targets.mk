@@ -65,7 +65,7 @@ sim: deps
 	@$(MAKE) --no-print-directory -j$(JOBS) $(SIM)
 	@$(SIM) --seed $(or $(SEED),1) --runs $(or $(RUNS),1) $(if $(TOPOLOGY),--topology $(TOPOLOGY)) \
 		$(if $(MISTAKE),--mistake $(MISTAKE)) $(if $(KEEP),--keep '$(KEEP)') $(if $(TRACE),--trace) \
-		$(if $(SLOW_LINKS),--slow-links)
+		$(if $(SLOW_LINKS),--slow-links) $(if $(BASIC_EDITS),--basic-edits)
 
 # Runs the fuzz targets, JOBS at a time: make fuzz SECONDS=600 JOBS=2 TARGETS="h2 codec".
 .PHONY: fuzz

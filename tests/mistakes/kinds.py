@@ -92,9 +92,21 @@ class FuzzTarget(Test):
                 "-timeout=60", "-error_exitcode=1", f"-artifact_prefix={work}/", f"{work}/corpus", self.corpus]
 
 
+class Simulation(Test):
+    program, source = "tests/sim/sim", "tests/sim/check.c"
+    success = r"^[1-9]\d* passed, 0 failed$"
+
+    def __init__(self, invariant, first, runs):
+        self.names, self.failure = [invariant], f"invariant {invariant} broken.*"
+        self.flags = ["--seed", first, "--runs", runs]
+
+    def command(self, program, work, fuzz_s):
+        return [program, *self.flags, "--first", "--no-shrink"]
+
+
 def test_of(mistake):
     try:
-        kinds = {"unit": UnitTest, "run": Scenario, "api": CredentialScenario, "fuzz": FuzzTarget}
+        kinds = {"unit": UnitTest, "run": Scenario, "api": CredentialScenario, "fuzz": FuzzTarget, "sim": Simulation}
         return kinds[mistake.kind](*mistake.test)
     except TypeError as error:
         raise Failed("names no test: its last line has the wrong number of words") from error

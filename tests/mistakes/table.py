@@ -4,7 +4,8 @@ import dataclasses
 import pathlib
 import re
 
-ROW = re.compile(r"([a-z0-9_/-]+): (.+)\n  file (\S+)\n  from (.+)\n  to(?:   (.+))?\n  (unit|fuzz|run |api ) (.+)")
+ROW = re.compile(r"([a-z0-9_/-]+): (.+)\n  file (\S+)\n  from (.+)\n  to(?:   (.+))?\n"
+                 r"  (unit|fuzz|run |api |sim ) (.+)")
 
 
 class Failed(Exception):

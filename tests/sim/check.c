@@ -27,6 +27,8 @@
  * I24  a backlog shrinks even on slow links with short connections (slow_links.h)
  * I25  clients see a whole prefix of each peer's log, unless they wait or a twin is marked partial
  * I26  no site reports a mismatch, because no simulated disk loses or revives a single row
+ * I27  an acknowledged edit is effective, was replaced by a client that saw it, or is listed
+ *      (edits.h)
  * So also hold I9, transactions arrive whole; I12, messages that come again change nothing; I19,
  * pruning changes no result.  I13 and I18 are checked at the end of a run. */
 #include "shim/base/crc32c.h"

@@ -45,6 +45,18 @@ static void outside(struct sim_key *key)
 	memcpy(key->outside + size, key->text, strlen(key->text) + 1);
 }
 
+/* One key in six is a RoleBinding, whatever it would be with basic edits. */
+static void make_binding(struct world *world, struct sim_key *key)
+{
+	struct chance chance = chance_of(world->plan->seed, 2000 + world->key_count);
+
+	if (world->plan->basic_edits || !chance_one_in(&chance, 6))
+		return;
+	*key = (struct sim_key){.kind = THING_BINDING, .travels = true};
+	snprintf(key->text, sizeof key->text, "/registry/rolebindings/default/r-%u",
+		 world->key_count / world->circles);
+}
+
 void clients_make_keys(struct world *world)
 {
 	struct chance chance = chance_of(world->plan->seed, 2);
@@ -67,6 +79,7 @@ void clients_make_keys(struct world *world)
 		snprintf(key->text, sizeof key->text, key_kinds[kind].format,
 			 world->key_count / world->circles);
 #pragma GCC diagnostic pop
+		make_binding(world, key);
 		key->circle = world->key_count % world->circles;
 		outside(key);
 	}
@@ -135,7 +148,7 @@ static void change_status(struct writing *writing, struct thing *thing)
 {
 	struct chance *chance = &writing->chance;
 
-	if (thing->kind == THING_CONFIG)
+	if (thing->kind == THING_CONFIG || thing->kind == THING_BINDING)
 		change_spec(writing, thing);
 	else if (thing->kind == THING_NODE && chance_below(chance, 3))
 		thing->conditions[chance_below(chance, THING_CONDITIONS)] = writing->number;
@@ -167,6 +180,50 @@ static bool change_deletion(struct writing *writing, struct thing *thing)
 	return thing->deleted && !thing->finalizers[0] && !thing->finalizers[1];
 }
 
+static void toggle(const struct writing *writing, uint32_t *field)
+{
+	*field = *field ? 0 : writing->number;
+}
+
+/* Removes a field that is present, or adds it again. */
+static void toggle_field(struct writing *writing, struct thing *thing)
+{
+	struct chance *chance = &writing->chance;
+
+	if (thing->kind == THING_NODE || chance_one_in(chance, 4)) {
+		toggle(writing, &thing->notes[chance_below(chance, THING_NOTES)]);
+	} else if (thing->kind == THING_CONFIG) {
+		toggle(writing, &thing->entries[chance_below(chance, THING_ENTRIES)]);
+	} else if (thing->kind == THING_DEPLOY) {
+		thing->replicas = thing->replicas ? 0 : 1 + chance_below(chance, 5);
+		thing->generation++;
+	} else if (thing->kind == THING_WIDGET && chance_one_in(chance, 6)) {
+		toggle(writing, &thing->status);
+	} else {
+		toggle(writing, &thing->spec);
+		thing->generation++;
+	}
+}
+
+/* Changes which fields the object has, or its storage version.  false: the write does neither. */
+static bool change_shape(struct writing *writing, struct thing *thing)
+{
+	struct chance *chance = &writing->chance;
+
+	if (writing->site->world->plan->basic_edits || !chance_one_in(chance, 3))
+		return false;
+	if (thing->kind != THING_WIDGET || chance_one_in(chance, 2)) {
+		toggle_field(writing, thing);
+		return true;
+	}
+	thing->version = (thing->version + 1) % THING_VERSIONS;
+	if (chance_one_in(chance, 3))
+		change_spec(writing, thing);
+	else if (chance_one_in(chance, 3))
+		toggle_field(writing, thing);
+	return true;
+}
+
 /* true: the object is to be deleted. */
 static bool change(struct writing *writing, struct thing *thing)
 {
@@ -179,6 +236,8 @@ static bool change(struct writing *writing, struct thing *thing)
 		thing->spec = writing->number;
 		return chance_one_in(chance, 8);
 	}
+	if (change_shape(writing, thing))
+		return false;
 	switch (chance_below(chance, 12)) {
 	case 0:
 	case 1:
@@ -328,11 +387,21 @@ static void fill_blind(struct client_op *client)
 	}
 }
 
+/* In one run of three, most writes go to one key, so that edits of one field meet more often. */
+static bool is_contended(const struct plan *plan)
+{
+	struct chance chance = chance_of(plan->seed, 13);
+
+	return !plan->basic_edits && chance_one_in(&chance, 3);
+}
+
 unsigned client_some_key(const struct sim_site *site, struct chance *chance)
 {
 	unsigned circles = site->world->circles;
 	unsigned at = chance_below(chance, site->world->key_count / circles);
 
+	if (is_contended(site->world->plan) && !chance_one_in(chance, 4))
+		at = 0;
 	return at * circles + site->circle;
 }
 

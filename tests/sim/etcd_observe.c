@@ -2,6 +2,7 @@
 /* etcd_observe.c - rows that the etcd has and no hub told of, because it ended before it heard.
  * They are the site's before the next hub reads them, whose store has no log of them. */
 #include "tests/sim/clients.h"
+#include "tests/sim/edits.h"
 #include "tests/sim/etcd.h"
 #include "tests/sim/kept.h"
 #include "tests/sim/removal.h"
@@ -41,6 +42,7 @@ static void note_write(struct sim_site *site, unsigned key, const struct log_row
 		world_fail(site->world, "I3", "%s: write %lld of %s: %s", site_name(site),
 			   (long long)row->revision, site->world->keys[key].text, wrong);
 	kept_note_write(site, key, row);
+	edits_note_write(site, key, row);
 	oracle_add(oracle, &write, &held->facts, &reading->facts);
 	world_count(site->world, SEEN_WRITES);
 }

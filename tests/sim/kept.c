@@ -2,6 +2,7 @@
 #include "tests/sim/kept.h"
 
 #include "sync/core/ledger/journal.h"
+#include "tests/sim/edits.h"
 #include "tests/sim/machines.h"
 #include "tests/sim/reading.h"
 #include "tests/sim/topology.h"
@@ -43,6 +44,7 @@ void kept_note_set_back(const struct sim_site *site)
 {
 	struct world *world = site->world;
 
+	edits_note_set_back(site);
 	for (unsigned key = 0; key < world->key_count; key++)
 		if (world->keys[key].circle == site->circle &&
 		    (!site->is_hub || topology_has_third(world, site->circle))) {
@@ -112,6 +114,8 @@ static void check_write_is_kept(struct world *world, const struct sim_write *wri
 	for (size_t i = 0; i < write->made.count; i++) {
 		const struct fact *fact = &write->made.list[i];
 
+		if (fact->is_marker) /* I27 covers removals. */
+			continue;
 		if (is_set_back && !(site->is_hub && has_value(&key->delivered, fact)))
 			continue;
 		if (has_value(final_facts(world, write->key), fact) ||

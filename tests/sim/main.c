@@ -2,7 +2,8 @@
 /* main.c - the simulator as a program: docs/internals/simulator.md.
  *
  * sim [--seed N] [--runs N] [--topology twin|etcd|machines|etcd-machines|boxes]
- *     [--slow-links] [--mistake WORD] [--first] [--no-shrink] [--keep LIST] [--trace] [--all-paths]
+ *     [--slow-links] [--basic-edits] [--mistake WORD] [--first] [--no-shrink] [--keep LIST]
+ *     [--trace] [--all-paths]
  * --keep replays one seed with the listed steps alone, as a failure prints
  * them; --first stops at the first failure; --all-paths fails when a path that
  * must be reached was not. */
@@ -103,6 +104,7 @@ static void told(const struct outcome *outcome)
 
 	plan.mistakes = options.running.mistakes;
 	plan.slow_links = options.running.slow_links;
+	plan.basic_edits = options.running.basic_edits;
 	plan_make(&plan, outcome->seed, options.running.topology);
 	print_outcome(&plan, outcome);
 	if ((options.mistake || options.no_shrink) && !options.trace)
@@ -113,10 +115,10 @@ static void told(const struct outcome *outcome)
 	printf("%u of %u steps are enough (%u tries):\n", left, plan.count, tries);
 	shorter = runner_try(&plan, stdout);
 	print_outcome(&plan, &shorter);
-	printf("again: make sim SEED=%" PRIu64 "%s%s%s%s%s KEEP='", outcome->seed,
-	       plan.slow_links ? " SLOW_LINKS=1" : "", options.topology ? " TOPOLOGY=" : "",
-	       options.topology ? options.topology : "", options.mistake ? " MISTAKE=" : "",
-	       options.mistake ? options.mistake : "");
+	printf("again: make sim SEED=%" PRIu64 "%s%s%s%s%s%s KEEP='", outcome->seed,
+	       plan.slow_links ? " SLOW_LINKS=1" : "", plan.basic_edits ? " BASIC_EDITS=1" : "",
+	       options.topology ? " TOPOLOGY=" : "", options.topology ? options.topology : "",
+	       options.mistake ? " MISTAKE=" : "", options.mistake ? options.mistake : "");
 	print_kept(&plan);
 	printf("'\n\n");
 }
@@ -128,6 +130,7 @@ static int replay(void)
 
 	plan.mistakes = options.running.mistakes;
 	plan.slow_links = options.running.slow_links;
+	plan.basic_edits = options.running.basic_edits;
 	plan_make(&plan, options.running.first, options.running.topology);
 	if (options.keep)
 		keep_steps(&plan, options.keep);
@@ -224,12 +227,13 @@ static void take_topology(const char *word)
 
 static bool take_flag(const char *word)
 {
-	bool *flag = !strcmp(word, "--trace")	     ? &options.trace
-		     : !strcmp(word, "--all-paths")  ? &options.all_paths
-		     : !strcmp(word, "--no-shrink")  ? &options.no_shrink
-		     : !strcmp(word, "--slow-links") ? &options.running.slow_links
-		     : !strcmp(word, "--first")	     ? &options.running.stop_at_first
-						     : NULL;
+	bool *flag = !strcmp(word, "--trace")	      ? &options.trace
+		     : !strcmp(word, "--all-paths")   ? &options.all_paths
+		     : !strcmp(word, "--no-shrink")   ? &options.no_shrink
+		     : !strcmp(word, "--slow-links")  ? &options.running.slow_links
+		     : !strcmp(word, "--basic-edits") ? &options.running.basic_edits
+		     : !strcmp(word, "--first")	      ? &options.running.stop_at_first
+						      : NULL;
 
 	if (flag)
 		*flag = true;

@@ -9,8 +9,9 @@ factor=${1:-1}
 passed=0 failed=0
 
 # first_broken FIRST RUNS [FLAG...] : the first seed that breaks an invariant, and how; nothing if none does.
+# The numbers of seeds below were measured with --basic-edits.
 first_broken() {
-	"$program" --seed "$1" --runs "$2" --first "${@:3}" 2>/dev/null | grep -m 1 '^seed '
+	"$program" --seed "$1" --runs "$2" --first --basic-edits "${@:3}" 2>/dev/null | grep -m 1 '^seed '
 }
 
 # must_fail MISTAKE SEEDS [FLAG...]

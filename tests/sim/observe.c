@@ -5,6 +5,7 @@
 #include "shim/base/crc32c.h"
 #include "sync/core/message/describe.h"
 #include "tests/sim/clients.h"
+#include "tests/sim/edits.h"
 #include "tests/sim/kept.h"
 #include "tests/sim/removal.h"
 #include "tests/sim/undo.h"
@@ -122,6 +123,7 @@ static void note_write(struct sim_site *site, unsigned key, const struct log_row
 		world_fail(site->world, "I6", "%s: revision %lld is given out twice for %s",
 			   site_name(site), (long long)row->revision, site->world->keys[key].text);
 	kept_note_write(site, key, row);
+	edits_note_write(site, key, row);
 	oracle_add(&site->world->oracle, &write, &held->facts, &reading->facts);
 	world_count(site->world, SEEN_WRITES);
 }
@@ -222,9 +224,9 @@ static void tell_seen(const struct sim_site *site, unsigned key, const struct lo
 	if (shown)
 		thing_read(world->keys[key].kind, *shown, &thing);
 	describe_row(row, how);
-	world_tell(world, "      %s:%lld %s %s holds %s; shows uid %u, spec %u, status %u",
+	world_tell(world, "      %s:%lld %s %s holds %s; shows uid %u, v%u, spec %u, status %u",
 		   site_name(site), (long long)row->revision, world->keys[key].text, how, text,
-		   thing.uid, thing.spec, thing.status);
+		   thing.uid, thing.version + 1, thing.spec, thing.status);
 }
 
 static void check_maybe(struct sim_site *site, unsigned key, const struct log_row *row)
@@ -244,8 +246,10 @@ static void observe_write(struct sim_site *site, unsigned key, const struct log_
 	if (!is_reject && !is_client && !is_undo)
 		check_maybe(site, key, row);
 	note_write(site, key, row, reading);
-	if (is_reject)
+	if (is_reject) {
 		site->now.held[key].rejected = false;
+		edits_note_reject(site, key);
+	}
 	if (is_undo)
 		undo_note(site, key);
 }
@@ -304,6 +308,7 @@ static void observe_core(struct observing *observing, unsigned key, const struct
 	if (row->merged) {
 		kept_check_return(site, key, &reading.facts);
 		kept_note_merge(site, key, &reading.facts);
+		edits_note_merge(site, key, &reading.facts);
 		oracle_adopt(&site->world->oracle, &held->facts, &reading.facts);
 	}
 	if (!row->merged)

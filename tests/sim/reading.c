@@ -6,6 +6,7 @@
 #include "sync/core/ledger/records.h"
 #include "sync/core/ledger/row_meta.h"
 #include "sync/core/merge/meta.h"
+#include "sync/core/merge/removal.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -35,6 +36,14 @@ static uint64_t column_hash(const struct column_id *id)
 	hash = mix(hash, id->sub.data, id->sub.size);
 	hash = mix(hash, &id->part, sizeof(id->part));
 	return mix(hash, id->entry.data, id->entry.size);
+}
+
+static struct fact fact_of(unsigned birth, const struct cell *cell, const struct sibling *sibling)
+{
+	return (struct fact){.birth = birth,
+			     .column = column_hash(&cell->id),
+			     .value = value_hash(sibling->value),
+			     .is_marker = removal_is_marker(&cell->id)};
 }
 
 static void put_fact(struct fact_set *facts, const struct fact *fact)
@@ -113,9 +122,7 @@ static void read_births(struct sim_site *site, unsigned key, int64_t own, const 
 		for (size_t j = 0; j < birth->count; j++)
 			for (size_t k = 0; k < birth->cells[j].count; k++) {
 				const struct sibling *sibling = &birth->cells[j].siblings[k];
-				struct fact fact = {.birth = born,
-						    .column = column_hash(&birth->cells[j].id),
-						    .value = value_hash(sibling->value)};
+				struct fact fact = fact_of(born, &birth->cells[j], sibling);
 
 				if (own < 0)
 					note_adopted(site, key, born, &sibling->dot);
@@ -172,10 +179,9 @@ static bool read_view_births(const struct sim_site *site, unsigned key, int64_t 
 		for (size_t j = 0; j < birth->count; j++)
 			for (size_t k = 0; k < birth->cells[j].count; k++) {
 				const struct sibling *sibling = &birth->cells[j].siblings[k];
-				struct fact fact = {born, oracle->count,
-						    column_hash(&birth->cells[j].id),
-						    value_hash(sibling->value)};
+				struct fact fact = fact_of(born, &birth->cells[j], sibling);
 
+				fact.write = oracle->count;
 				if (!is_own(site, &sibling->dot, own, false))
 					fact.write = oracle_find(oracle, site->number, key,
 								 &sibling->dot);
@@ -293,6 +299,34 @@ static bool holds(const struct fact_set *facts, const struct fact *fact)
 	return !facts_lack(&one, facts);
 }
 
+static bool has_marked_field(const struct object *object, const struct fact *marker)
+{
+	for (size_t i = 0; i < object->count; i++) {
+		const struct column_id *id = &object->columns[i].id;
+		const struct column_id marked = removal_marker_of(id);
+
+		if (id->part != PART_ORDER && id->part != PART_EMPTY &&
+		    column_hash(&marked) == marker->column)
+			return true;
+	}
+	return false;
+}
+
+/* A write may keep a marker, or give it its own dot.  I27 decides whether one is missing. */
+static const char *check_marker(const struct object *seen, const struct object *new,
+				const struct fact_set *before, const struct fact *marker,
+				unsigned number)
+{
+	if (marker->write != number)
+		return holds(before, marker) ? NULL
+					     : "a write brings in a marker that was not there";
+	if (has_marked_field(new, marker))
+		return "a field that was written is marked as removed";
+	if (!has_marked_field(seen, marker) && !has_column(before, marker->column))
+		return "a field that was not there is marked as removed";
+	return NULL;
+}
+
 static const char *check_columns(const struct object *seen, const struct object *new,
 				 const struct fact_set *before, const struct fact_set *after,
 				 unsigned number)
@@ -305,10 +339,17 @@ static const char *check_columns(const struct object *seen, const struct object 
 		const struct column *written = column_in(new, fact->column);
 		const struct column *old = column_in(seen, fact->column);
 
-		if (!written)
-			return "a column that was taken out is still in the state";
 		if (fact->birth != after->list[0].birth)
 			return "a write leaves two objects";
+		if (fact->is_marker) {
+			const char *wrong = check_marker(seen, new, before, fact, number);
+
+			if (wrong)
+				return wrong;
+			continue;
+		}
+		if (!written)
+			return "a column that was taken out is still in the state";
 		if (fact->write == number) {
 			if (fact->value != value_hash(written->bytes))
 				return "a column's value is not what was written";
@@ -322,6 +363,8 @@ static const char *check_columns(const struct object *seen, const struct object 
 	for (size_t i = 0; i < before->count; i++) {
 		bool kept = false, fresh = false;
 
+		if (before->list[i].is_marker)
+			continue;
 		for (size_t j = 0; j < after->count; j++)
 			if (after->list[j].column == before->list[i].column) {
 				kept |= after->list[j].write != number;

@@ -91,6 +91,7 @@ static void run_seeds(const struct running *running, struct shared *shared, uint
 		limit_time();
 		plan.mistakes = running->mistakes;
 		plan.slow_links = running->slow_links;
+		plan.basic_edits = running->basic_edits;
 		plan_make(&plan, shared->seed, running->topology);
 		if (!run(&plan, &shared->result, NULL))
 			_exit(0);

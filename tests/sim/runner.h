@@ -20,6 +20,7 @@ struct running {
 	enum topology topology;
 	unsigned mistakes;
 	bool slow_links;
+	bool basic_edits;
 	bool stop_at_first;
 };
 

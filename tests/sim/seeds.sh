@@ -5,9 +5,10 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 passed=0 failed=0
 
-while read -r seed topology flag; do
+while read -r seed topology rest; do
 	[[ $seed =~ ^[0-9]+$ ]] || continue
-	program=${SIM:-build/release/tests/sim/sim} arguments=(--seed "$seed" ${flag:+"$flag"})
+	read -ra flags <<<"$rest"
+	program=${SIM:-build/release/tests/sim/sim} arguments=(--seed "$seed" "${flags[@]}")
 	case $topology in
 	fleet) program=${FLEET_SIM:-build/release/tests/sim/fleet/sim} ;;
 	*) arguments+=(--topology "$topology") ;;

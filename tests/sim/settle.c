@@ -5,6 +5,7 @@
 #include "sync/core/engine/internal.h"
 #include "sync/core/engine/peer/twin_state.h"
 #include "tests/sim/clients.h"
+#include "tests/sim/edits.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/kept.h"
 #include "tests/sim/machines.h"
@@ -356,6 +357,7 @@ void world_settle(struct world *world)
 	take_turns(world);
 	check_equal(world);
 	kept_check(world);
+	edits_check(world);
 	tokens_check(world);
 	check_quiet(world);
 	check_reports(world);

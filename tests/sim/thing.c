@@ -21,6 +21,8 @@ static const char *const finalizer_names[THING_FINALIZERS] = {"example.com/first
 							      "example.com/second"};
 static const char *const condition_names[THING_CONDITIONS] = {"DiskPressure", "Ready"};
 
+static const char *const widget_versions[THING_VERSIONS] = {"example.com/v1", "example.com/v2"};
+
 static const struct {
 	const char *name;
 	const char *api_version;
@@ -29,9 +31,10 @@ static const struct {
 	[THING_CONFIG] = {"ConfigMap", "v1", false},
 	[THING_DEPLOY] = {"Deployment", "apps/v1", false},
 	[THING_NODE] = {"Node", "v1", false},
-	[THING_WIDGET] = {"Widget", "example.com/v1", true},
+	[THING_WIDGET] = {"Widget", NULL, true},
 	[THING_EVENT] = {"Event", "v1", false},
 	[THING_TEXT] = {"text", "", false},
+	[THING_BINDING] = {"RoleBinding", "rbac.authorization.k8s.io/v1", false},
 };
 
 bool thing_has_uid(enum thing_kind kind)
@@ -182,6 +185,19 @@ static void put_metadata(const struct thing *thing, struct buffer *buffer)
 	put_inside(buffer, 1, &inside);
 }
 
+/* An empty list is an absent field. */
+static void put_binding(const struct thing *thing, struct buffer *buffer)
+{
+	struct buffer subject = BUFFER_INIT(THING_BYTES_MAX), role = BUFFER_INIT(THING_BYTES_MAX);
+
+	if (thing->spec) {
+		put_text(&subject, 3, "spec", thing->spec);
+		put_inside(buffer, 2, &subject);
+	}
+	put_run(&role, 3, BYTES_LITERAL("admin"));
+	put_inside(buffer, 3, &role);
+}
+
 static void put_body(const struct thing *thing, struct buffer *buffer)
 {
 	struct buffer spec = BUFFER_INIT(THING_BYTES_MAX), status = BUFFER_INIT(THING_BYTES_MAX);
@@ -196,7 +212,11 @@ static void put_body(const struct thing *thing, struct buffer *buffer)
 		put_text(buffer, 3, "spec", thing->spec);
 		return;
 	}
-	if (thing->kind == THING_DEPLOY)
+	if (thing->kind == THING_BINDING) {
+		put_binding(thing, buffer);
+		return;
+	}
+	if (thing->replicas)
 		put_number(&spec, 1, thing->replicas);
 	put_text(&spec, 3, "spec", thing->spec);
 	put_inside(buffer, 2, &spec);
@@ -319,6 +339,9 @@ static bool read_body_field(const struct field *field, struct thing *thing)
 		       read_pair(field->bytes, entry_names, THING_ENTRIES, thing->entries);
 	if (thing->kind == THING_EVENT)
 		return field->number == 3 && number_of("spec", field->bytes, &thing->spec);
+	if (thing->kind == THING_BINDING)
+		return field->number == 3 ||
+		       (field->number == 2 && read_inner(field->bytes, true, thing));
 	return (field->number == 2 || field->number == 3) &&
 	       read_inner(field->bytes, field->number == 2, thing);
 }
@@ -327,9 +350,8 @@ static bool read_proto(struct bytes value, struct thing *thing)
 {
 	struct reader reader;
 	struct field field;
-	unsigned seen = 0, needed = thing->kind == THING_CONFIG	 ? 0x2
-				    : thing->kind == THING_EVENT ? 0xa
-								 : 0xe;
+	bool has_no_second = thing->kind == THING_EVENT || thing->kind == THING_BINDING;
+	unsigned seen = 0, needed = thing->kind == THING_CONFIG ? 0x2 : has_no_second ? 0xa : 0xe;
 
 	if (value.size < 4 || memcmp(value.data, "k8s", 4))
 		return false;
@@ -412,7 +434,7 @@ static void put_json(const struct thing *thing, struct buffer *buffer)
 	char text[TEXT_BYTES], when[32];
 
 	put_format(buffer, "{\"apiVersion\":\"%s\",\"kind\":\"%s\",\"metadata\":{",
-		   kinds[thing->kind].api_version, kinds[thing->kind].name);
+		   widget_versions[thing->version], kinds[thing->kind].name);
 	put_map(buffer, "annotations", note_names, thing->notes, THING_NOTES);
 	put_format(buffer, "\"creationTimestamp\":\"%s\",", time_text(thing->created, when));
 	if (thing->has_grace)
@@ -425,7 +447,9 @@ static void put_json(const struct thing *thing, struct buffer *buffer)
 	put_map(buffer, "labels", label_names, thing->labels, THING_LABELS);
 	put_format(buffer, "\"name\":\"name\",\"namespace\":\"default\",\"uid\":\"%s\"}",
 		   text_of("uid", thing->uid, text));
-	put_format(buffer, ",\"spec\":{\"size\":\"%s\"}", text_of("spec", thing->spec, text));
+	if (thing->spec)
+		put_format(buffer, ",\"spec\":{\"size\":\"%s\"}",
+			   text_of("spec", thing->spec, text));
 	if (thing->status)
 		put_format(buffer, ",\"status\":{\"phase\":\"%s\"}",
 			   text_of("status", thing->status, text));
@@ -577,6 +601,16 @@ static bool json_text(struct bytes value, const char *field, const char *role, u
 	       number_of(role, inner(text), ret_number);
 }
 
+static bool json_version(struct bytes value, struct thing *thing)
+{
+	size_t index;
+
+	if (!index_of(widget_versions, THING_VERSIONS, inner(value), &index))
+		return false;
+	thing->version = (uint32_t)index;
+	return true;
+}
+
 static bool read_json(struct bytes value, struct thing *thing)
 {
 	struct bytes inside, name, member;
@@ -590,10 +624,12 @@ static bool read_json(struct bytes value, struct thing *thing)
 			ok = json_text(member, "size", "spec", &thing->spec);
 		else if (is(name, "status"))
 			ok = json_text(member, "phase", "status", &thing->status);
+		else if (is(name, "apiVersion"))
+			ok = json_version(member, thing);
 		else
-			ok = is(name, "apiVersion") || is(name, "kind");
+			ok = is(name, "kind");
 	}
-	return ok && thing->uid && thing->spec;
+	return ok && thing->uid;
 }
 
 /* --- both
@@ -620,4 +656,58 @@ bool thing_read(enum thing_kind kind, struct bytes value, struct thing *ret_thin
 	if (kinds[kind].json)
 		return read_json(value, ret_thing);
 	return read_proto(value, ret_thing);
+}
+
+/* --- single fields ---------------------------------------------------------------------------- */
+
+uint32_t thing_get(const struct thing *thing, enum thing_field field)
+{
+	if (field < THING_FIELD_NOTE)
+		return thing->labels[field - THING_FIELD_LABEL];
+	if (field < THING_FIELD_ENTRY)
+		return thing->notes[field - THING_FIELD_NOTE];
+	if (field < THING_FIELD_REPLICAS)
+		return thing->entries[field - THING_FIELD_ENTRY];
+	return field == THING_FIELD_REPLICAS ? thing->replicas : thing->spec;
+}
+
+struct thing_path thing_path(enum thing_kind kind, enum thing_field field)
+{
+	if (field < THING_FIELD_NOTE)
+		return (struct thing_path){"metadata", "labels", label_names[field]};
+	if (field < THING_FIELD_ENTRY)
+		return (struct thing_path){"metadata", "annotations",
+					   note_names[field - THING_FIELD_NOTE]};
+	if (field < THING_FIELD_REPLICAS)
+		return (struct thing_path){"data", "", entry_names[field - THING_FIELD_ENTRY]};
+	if (field == THING_FIELD_REPLICAS)
+		return (struct thing_path){"spec", "replicas", ""};
+	if (kind == THING_BINDING || kind == THING_EVENT)
+		return (struct thing_path){kind == THING_BINDING ? "subjects" : "reason", "", ""};
+	return (struct thing_path){kind == THING_TEXT ? "" : "spec", "", ""};
+}
+
+static bool has_text(struct bytes piece, const char *role, uint32_t number)
+{
+	char text[TEXT_BYTES];
+
+	text_of(role, number, text);
+	return piece.size && memmem(piece.data, piece.size, text, strlen(text));
+}
+
+bool thing_piece_has(struct bytes piece, enum thing_field field, uint32_t value)
+{
+	struct reader reader = reader_of(piece);
+	struct field replicas;
+
+	if (field == THING_FIELD_REPLICAS)
+		return reader_next(&reader, &replicas) && replicas.value == value;
+	return has_text(piece,
+			field == THING_FIELD_SPEC ? "spec" : thing_path(THING_CONFIG, field).entry,
+			value);
+}
+
+bool thing_piece_has_uid(struct bytes piece, uint32_t uid)
+{
+	return has_text(piece, "uid", uid);
 }

@@ -20,16 +20,18 @@
 #define THING_FINALIZERS 2
 #define THING_ENTRIES 3
 #define THING_CONDITIONS 2
+#define THING_VERSIONS 2
 #define THING_BYTES_MAX (64 * 1024)
 #define THING_HUGE 0x10000000u /* A spec whose number has this bit takes up to 16 kB. */
 
 enum thing_kind {
-	THING_CONFIG, /* ConfigMap: entries */
-	THING_DEPLOY, /* Deployment: spec, replicas, status */
-	THING_NODE,   /* Node: spec, status, conditions */
-	THING_WIDGET, /* a custom resource in JSON: spec, status */
-	THING_EVENT,  /* Event: spec (its reason) */
-	THING_TEXT,   /* not an object: spec */
+	THING_CONFIG,  /* ConfigMap: entries */
+	THING_DEPLOY,  /* Deployment: spec, replicas, status */
+	THING_NODE,    /* Node: spec, status, conditions */
+	THING_WIDGET,  /* a custom resource in JSON: spec, status */
+	THING_EVENT,   /* Event: spec (its reason) */
+	THING_TEXT,    /* not an object: spec */
+	THING_BINDING, /* RoleBinding: spec (its subjects) */
 	THING_KINDS
 };
 
@@ -47,9 +49,33 @@ struct thing {
 	uint32_t entries[THING_ENTRIES];
 	uint32_t conditions[THING_CONDITIONS];
 	uint32_t replicas;
-	uint32_t spec;
+	uint32_t spec; /* Only a Widget and a RoleBinding can lack it. */
 	uint32_t status;
+	uint32_t version; /* of a Widget: 0 is stored as v1, 1 as v2 */
 };
+
+/* The fields that users edit.  The others are observations, or the apiserver's own. */
+enum thing_field {
+	THING_FIELD_LABEL,
+	THING_FIELD_NOTE = THING_FIELD_LABEL + THING_LABELS,
+	THING_FIELD_ENTRY = THING_FIELD_NOTE + THING_NOTES,
+	THING_FIELD_REPLICAS = THING_FIELD_ENTRY + THING_ENTRIES,
+	THING_FIELD_SPEC,
+	THING_FIELDS
+};
+
+struct thing_path { /* where Kubernetes has a field; unused parts are empty */
+	const char *field;
+	const char *sub;
+	const char *entry;
+};
+
+/* Returns 0 if the field is absent. */
+uint32_t thing_get(const struct thing *thing, enum thing_field field);
+struct thing_path thing_path(enum thing_kind kind, enum thing_field field);
+/* Whether a piece of a stored object that contains the field gives it this value. */
+bool thing_piece_has(struct bytes piece, enum thing_field field, uint32_t value);
+bool thing_piece_has_uid(struct bytes piece, uint32_t uid);
 
 bool thing_has_uid(enum thing_kind kind);
 void thing_put(const struct thing *thing, struct buffer *buffer);

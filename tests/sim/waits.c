@@ -83,7 +83,7 @@ static bool is_newest(const struct sim_site *site, const struct log_row *row)
 }
 
 /* A client that writes what is there has no fact of its own, but where each update is an object of
- * its own. */
+ * its own.  A rejection may keep the markers of earlier removals. */
 bool waits_is_reject(const struct sim_site *site, unsigned key, const struct log_row *row,
 		     const struct reading *reading)
 {
@@ -93,7 +93,8 @@ bool waits_is_reject(const struct sim_site *site, unsigned key, const struct log
 	    row->tombstone != !reading->facts.count)
 		return false;
 	for (size_t i = 0; i < reading->facts.count; i++)
-		if (reading->facts.list[i].write != site->world->oracle.count)
+		if (reading->facts.list[i].write != site->world->oracle.count &&
+		    !reading->facts.list[i].is_marker)
 			return false;
 	return row->tombstone || bytes_equal(held->value, row->value);
 }

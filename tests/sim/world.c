@@ -232,6 +232,7 @@ static void world_free(struct world *world)
 	net_fini(world);
 	forget_events(world);
 	oracle_fini(&world->oracle);
+	free(world->edits);
 	for (unsigned i = 0; i < world->key_count; i++) {
 		facts_fini(&world->keys[i].overwritten);
 		facts_fini(&world->keys[i].delivered);

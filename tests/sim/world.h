@@ -87,6 +87,8 @@
 	X(RETURNED, "database put back", false)                                                    \
 	X(LOST_WRITES, "write lost with a restore", true)                                          \
 	X(JOURNALED, "value that only a journal has", true)                                        \
+	X(EDIT_LISTED, "edit that is only listed", true)                                           \
+	X(REMOVAL_LISTED, "removal that is only listed", true)                                     \
 	X(READMITTED, "twin that joined again", false)                                             \
 	X(TAKEN_BACK, "delete that a hub took back", false)                                        \
 	X(PURGED, "twin purged", false)                                                            \
@@ -179,6 +181,7 @@ struct plan {
 	bool deletes; /* clients do little else */
 	unsigned mistakes;
 	bool slow_links;
+	bool basic_edits; /* no RoleBindings, removed top-level fields or storage versions */
 	bool left_out[STEPS_MAX];
 	struct step steps[STEPS_MAX];
 	unsigned count;
@@ -206,6 +209,7 @@ struct sim_key {
 };
 
 struct sim_site;
+struct edit;
 
 struct world {
 	struct plan *plan;
@@ -227,7 +231,9 @@ struct world {
 	struct rules *waits; /* of another */
 	struct oracle oracle;
 	struct known set_back; /* writes whose site was restored or purged since: kept.h */
-	uint32_t next_number;  /* of what clients write */
+	struct edit *edits;    /* in the order in which they were made: edits.h */
+	size_t edit_count;
+	uint32_t next_number; /* of what clients write */
 	uint64_t events;
 	unsigned step;
 	bool settling; /* faults have stopped */

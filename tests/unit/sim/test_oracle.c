@@ -47,7 +47,7 @@ static unsigned write_column(unsigned held, unsigned birth, uint64_t column)
 {
 	struct known known = {{held}};
 	struct fact fact = {birth == WRITES_MAX ? oracle.count : birth, oracle.count, column,
-			    oracle.count};
+			    oracle.count, false};
 	struct fact_set before, after = {0};
 	struct sim_write write = {.key = KEY, .revision = oracle.count + 1};
 	unsigned number;
@@ -201,6 +201,10 @@ static struct thing any_thing(struct chance *chance)
 		thing.entries[i] = chance_below(chance, 3);
 	for (size_t i = 0; i < THING_CONDITIONS && thing.kind == THING_NODE; i++)
 		thing.conditions[i] = chance_below(chance, 3);
+	if (thing.kind == THING_WIDGET)
+		thing.version = chance_below(chance, THING_VERSIONS);
+	if ((thing.kind == THING_WIDGET || thing.kind == THING_BINDING) && chance_one_in(chance, 3))
+		thing.spec = 0;
 	if (thing.kind == THING_DEPLOY)
 		thing.replicas = chance_below(chance, 300);
 	if (thing.kind == THING_DEPLOY || thing.kind == THING_NODE || thing.kind == THING_WIDGET)
