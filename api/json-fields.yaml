@@ -268,7 +268,6 @@ outputs:
         value, bytes: The value and its size. The values of Secrets require `--full`.
         absent: True if this version of an object that wins as a whole lacks the field. There is no `value` then.
         held: Why a change of the object is pending, if one is
-        not-combined: Why the two changes are not [combined](sync-rules.md#combinations)
         resent: A note that a write to the object may be from before a rollback
         more: A note that a list was cut off
         quiet: Fields that were written concurrently but need no decision
