@@ -17,7 +17,7 @@ struct edit {
 	bool is_delivered;    /* It was made in a twin, and the site has received it. */
 	bool is_only_at_site; /* ... and the twin was restored or purged since. */
 	bool is_exempt;
-	bool is_followed;    /* A client saw it, and kept it in a later write. */
+	bool is_reborn;	     /* A client saw it, and kept it in a write that was a new birth. */
 	bool has_stale_peer; /* A server was restored since, and may have lost it. */
 };
 
@@ -50,9 +50,22 @@ static struct edit *add_edit(struct world *world, unsigned key, struct field_val
 	return &world->edits[world->edit_count++];
 }
 
-/* A client cannot tell equal values apart, so it has seen every earlier edit with this result. */
-static void note_seen(struct world *world, unsigned key, struct field_value seen, bool is_kept)
+/* Under this rule, each write is a new birth, and so a change of every label. */
+static bool is_update_wins(const struct sim_site *site, unsigned key)
 {
+	struct key_policy policy;
+
+	scope_policy(site->stamper->scope, bytes_of_string(site->world->keys[key].text), &policy);
+	return policy.policy.update_wins &&
+	       !(policy.subject.rule->may_delete_win && site->stamper->peer_merges_nodes);
+}
+
+/* A client cannot tell equal values apart, so it has seen every earlier edit with this result. */
+static void note_seen(const struct sim_site *site, unsigned key, struct field_value seen,
+		      bool is_kept)
+{
+	struct world *world = site->world;
+
 	for (size_t i = 0; i < world->edit_count; i++) {
 		struct edit *edit = &world->edits[i];
 
@@ -60,20 +73,10 @@ static void note_seen(struct world *world, unsigned key, struct field_value seen
 		    edit->set.value != seen.value)
 			continue;
 		if (is_kept)
-			edit->is_followed = true;
+			edit->is_reborn |= is_update_wins(site, key);
 		else if (edit->replaced_by == WRITES_MAX)
 			edit->replaced_by = world->oracle.count;
 	}
-}
-
-/* The rule `existence: update-wins` is documented to make each write a change of every label. */
-static bool changes_all_labels(const struct sim_site *site, unsigned key)
-{
-	struct key_policy policy;
-
-	scope_policy(site->stamper->scope, bytes_of_string(site->world->keys[key].text), &policy);
-	return policy.policy.update_wins &&
-	       !(policy.subject.rule->may_delete_win && site->stamper->peer_merges_nodes);
 }
 
 void edits_note_write(const struct sim_site *site, unsigned key, const struct log_row *row)
@@ -89,9 +92,9 @@ void edits_note_write(const struct sim_site *site, unsigned key, const struct lo
 		bool is_kept = is_same_object && before == after;
 
 		if (held->live)
-			note_seen(site->world, key, (struct field_value){seen.uid, field, before},
+			note_seen(site, key, (struct field_value){seen.uid, field, before},
 				  is_kept);
-		if (is_kept && after && field < THING_FIELD_NOTE && changes_all_labels(site, key))
+		if (is_kept && after && field < THING_FIELD_NOTE && is_update_wins(site, key))
 			add_edit(site->world, key, set)->is_exempt = true;
 		if (is_kept || (!after && !is_same_object))
 			continue;
@@ -184,12 +187,15 @@ static bool is_changed_label(const struct world *world, const struct edit *remov
 	return false;
 }
 
-/* A later write ends the record of a removal once the peer has received it.  A restored server or a
- * further machine that lacks the removal can then bring the field back, as if it had added it. */
+/* A new birth drops a marker that the peer has received, and a label has none.  A restored server
+ * or a further machine that lacks the removal can then bring the field back, as if it added it. */
 static bool is_forgotten_removal(const struct world *world, const struct edit *edit)
 {
-	return !edit->set.value && edit->is_followed &&
-	       (edit->has_stale_peer || topology_has_third(world, world->keys[edit->key].circle));
+	if (edit->set.value)
+		return false;
+	if (topology_has_third(world, world->keys[edit->key].circle))
+		return edit->is_reborn || edit->set.field < THING_FIELD_NOTE;
+	return edit->is_reborn && edit->has_stale_peer;
 }
 
 static bool is_listed(const struct world *world, const struct edit *edit)

@@ -3,6 +3,7 @@
 
 #include "sync/core/ledger/stamper.h"
 #include "sync/core/ledger/unseen.h"
+#include "sync/core/merge/choice.h"
 #include "sync/core/merge/removal.h"
 
 #define RESENT_REVISION REV_MAIN_MAX /* No write has it. */
@@ -172,6 +173,64 @@ enum err journal_closed(struct stamper *stamper, struct space_apply *apply,
 		for (size_t j = 0; !e && j < write->old->births[i].count; j++)
 			e = close_cell(&closing, &write->old->births[i],
 				       &write->old->births[i].cells[j]);
+	return e;
+}
+
+/* A label that the client has changed stays without a conflict, as it does in a merge. */
+static bool is_removal_undone(const struct write *write, const struct column *seen,
+			      const struct state *new)
+{
+	const struct column_id marker = removal_marker_of(&seen->id);
+	struct bytes uid = write->old_object->uid;
+
+	if (!removal_is_recorded(&seen->id) &&
+	    (seen->id.part != PART_ENTRY || !journal_is_edit(&seen->id) ||
+	     column_is_account(&seen->id) || !object_has(write->object, &seen->id, seen->bytes)))
+		return false;
+	if (removal_find_cell(&marker, write->old, uid) || !removal_find_cell(&marker, new, uid))
+		return false;
+	for (size_t i = 0; i < new->count; i++)
+		if (birth_cell(&new->births[i], &marker))
+			return false;
+	return true;
+}
+
+/* Without a marker, the newest write of another server stands for the removal. */
+static struct sibling find_removal(const struct write *write, const struct birth *birth,
+				   const struct column_id *marker)
+{
+	const struct cell *cell = birth_cell(birth, marker);
+	struct sibling found = cell ? *cell->siblings : (struct sibling){.dot = birth->dot};
+
+	for (size_t i = 0; !cell && i < birth->count; i++) {
+		const struct sibling *sibling = birth->cells[i].siblings;
+
+		if (sibling->stamp > found.stamp &&
+		    actor_compare(&sibling->dot.actor, &write->dot.actor))
+			found = *sibling;
+	}
+	found.value = REMOVAL_LOST;
+	return found;
+}
+
+enum err journal_held_removals(struct stamper *stamper, struct space_apply *apply,
+			       const struct write *write, struct bytes key, const struct state *new)
+{
+	const struct object *seen = write->old_object;
+	struct journal_entry entry = {key, write->dot, write->stamp, .uid = seen->uid};
+	const struct birth *birth = NULL;
+	enum err e = ERR_OK;
+
+	for (size_t i = 0; write->old_present && !write->deleted && i < write->old->count; i++)
+		if (bytes_equal(write->old->births[i].uid, seen->uid))
+			birth = &write->old->births[i];
+	for (size_t i = 0; !e && birth && i < seen->count; i++) {
+		if (!is_removal_undone(write, &seen->columns[i], new))
+			continue;
+		entry.id = removal_marker_of(&seen->columns[i].id);
+		entry.sibling = find_removal(write, birth, &entry.id);
+		e = note(stamper, apply, write->dot.revision, &entry, true);
+	}
 	return e;
 }
 

@@ -20,6 +20,12 @@ struct stamper;
 enum err journal_closed(struct stamper *stamper, struct space_apply *apply,
 			const struct write *write, struct bytes key, const struct state *new);
 
+/* Notes the held removals that a write undoes without leaving an open conflict.  Its client still
+ * saw those fields, and the old state, which is the full one, lacks them. */
+enum err journal_held_removals(struct stamper *stamper, struct space_apply *apply,
+			       const struct write *write, struct bytes key,
+			       const struct state *new);
+
 /* A merge that may end objects. */
 struct ending {
 	struct stamper *stamper;

@@ -225,6 +225,9 @@ static enum err write_state(struct stamping *stamping)
 	write.old = &stamping->known;
 	if (!e)
 		e = journal_closed(stamper, stamping->apply, &write, row->key, &stamping->new);
+	if (!e && stamping->held.why.size)
+		e = journal_held_removals(stamper, stamping->apply, &write, row->key,
+					  &stamping->new);
 	if (!e)
 		e = siblings_note(stamper, stamping->apply, &change, &stamper->arena);
 	return e ? e : spec_base_note_write(stamper, stamping->apply, &spec_write);

@@ -69,6 +69,8 @@ const struct cell *removal_find_cell(const struct column_id *marker, const struc
 struct marker_list {
 	struct cell *cells;
 	size_t count;
+	struct cell *spare; /* markers that only a restored peer could still oppose */
+	size_t spare_count;
 	struct sibling *own; /* of this write */
 };
 
@@ -85,10 +87,8 @@ static struct sibling *find_unsettled(const struct write *write, const struct ce
 
 /* Only one sibling stays, because further ones would raise the effective generation. */
 static struct sibling *find_kept(const struct write *write, const struct cell *marker,
-				 const struct state *written)
+				 const struct cell *value)
 {
-	const struct cell *value = removal_find_cell(&marker->id, written, written->births->uid);
-
 	if (!value)
 		return find_unsettled(write, marker);
 	if (cell_has(value, &write->dot) || write_closes_column(write->closes, &marker->id))
@@ -104,13 +104,19 @@ static void keep_markers(const struct write *write, const struct birth *old,
 	bool is_same_birth = dot_equal(&old->dot, &written->births->dot);
 
 	for (size_t i = 0; i < old->count; i++) {
-		const struct cell *cell = &old->cells[i];
-		struct sibling *kept =
-			removal_is_marker(&cell->id) ? find_kept(write, cell, written) : NULL;
+		const struct cell *cell = &old->cells[i], *value;
+		struct sibling *kept;
 
+		if (!removal_is_marker(&cell->id))
+			continue;
+		value = removal_find_cell(&cell->id, written, written->births->uid);
+		kept = find_kept(write, cell, value);
 		if (kept)
 			markers->cells[markers->count++] =
 				(struct cell){cell->id, is_same_birth ? kept : markers->own, 1};
+		else if (!value && is_same_birth)
+			markers->spare[markers->spare_count++] =
+				(struct cell){cell->id, cell->siblings, 1};
 	}
 }
 
@@ -141,19 +147,29 @@ static int by_id_and_age(const void *left, const void *right)
 	return order ? order : newest_first(left, right);
 }
 
-static void limit_markers(struct marker_list *markers)
+/* Sorts the markers, and returns how many of the first ones fit into `bytes_max`. */
+static size_t select_newest(struct cell *cells, size_t count, size_t bytes_max)
 {
-	size_t count = 0, bytes = 0;
+	size_t at = 0, bytes = 0;
 
-	qsort(markers->cells, markers->count, sizeof(*markers->cells), newest_first);
-	for (; count < markers->count; count++) {
-		const struct column_id *id = &markers->cells[count].id;
+	qsort(cells, count, sizeof(*cells), newest_first);
+	for (; at < count; at++) {
+		const struct column_id *id = &cells[at].id;
 
 		bytes += MARKER_FRAME_BYTES + id->field.size + id->sub.size + id->entry.size;
-		if (bytes > REMOVAL_BYTES_MAX)
+		if (bytes > bytes_max)
 			break;
 	}
-	markers->count = count;
+	return at;
+}
+
+static void limit_markers(struct marker_list *markers)
+{
+	size_t spare = select_newest(markers->spare, markers->spare_count, REMOVAL_SPARE_BYTES_MAX);
+
+	markers->count = select_newest(markers->cells, markers->count, REMOVAL_BYTES_MAX);
+	memcpy(markers->cells + markers->count, markers->spare, spare * sizeof(*markers->spare));
+	markers->count += spare;
 }
 
 enum err removal_add_markers(const struct write *write, const struct object *objects[2],
@@ -167,16 +183,17 @@ enum err removal_add_markers(const struct write *write, const struct object *obj
 	for (size_t i = 0; i < write->old->count; i++)
 		room += write->old->births[i].count;
 	markers.cells = arena_alloc(arena, room * sizeof(*markers.cells));
-	if (!markers.own || !markers.cells)
+	markers.spare = arena_alloc(arena, room * sizeof(*markers.spare));
+	if (!markers.own || !markers.cells || !markers.spare)
 		return fault(ERR_NOMEM, "a state of %zu columns", room);
 	*markers.own = (struct sibling){.dot = write->dot, .stamp = write->stamp};
 	mark_removed(objects, &markers);
 	for (size_t i = 0; i < write->old->count; i++)
 		if (bytes_equal(write->old->births[i].uid, birth->uid))
 			keep_markers(write, &write->old->births[i], written, &markers);
+	limit_markers(&markers);
 	if (!markers.count)
 		return ERR_OK;
-	limit_markers(&markers);
 	memcpy(markers.cells + markers.count, birth->cells, birth->count * sizeof(*birth->cells));
 	markers.count += birth->count;
 	qsort(markers.cells, markers.count, sizeof(*markers.cells), by_id_and_age);

@@ -7,13 +7,14 @@
  *
  * A marker *opposes* a value of its field.  That is a conflict (choice.h), in which the value stays
  * effective, because release 0.7.0 must select the same bytes.  A marker ends with the next write
- * of the field, or with any write once nothing can oppose it any more.
+ * of the field.  Once the peer has it, it is *spare*: only a restored peer can still oppose it.
  *
  * Markers exist for top-level fields, the parts of a spec, annotations, and the entries of data.
  * Labels, taints, the other metadata and the status have none.
  *
  * Ownership: results are in the arena.  Pure.  Errors: NOMEM (a fault).
- * Limits: a write keeps the newest markers that fit into REMOVAL_BYTES_MAX. */
+ * Limits: a write keeps the newest markers that fit into REMOVAL_BYTES_MAX, and the newest spare
+ * ones that fit into REMOVAL_SPARE_BYTES_MAX.  A new birth has no spare markers. */
 #ifndef SYNC_CORE_MERGE_REMOVAL_H
 #define SYNC_CORE_MERGE_REMOVAL_H
 
@@ -21,6 +22,7 @@
 
 #define REMOVAL_LAYOUT 1 /* The layouts of types are checksums. */
 #define REMOVAL_BYTES_MAX ((size_t)64 * 1024)
+#define REMOVAL_SPARE_BYTES_MAX 1024 /* Every later write of the object carries these. */
 /* The value of a marker in the journal if its removal has lost.  Other markers there are void. */
 #define REMOVAL_LOST BYTES_LITERAL("removed")
 

@@ -148,12 +148,8 @@ static enum err shows(const struct writing *writing, const struct policy *policy
 	return e;
 }
 
-/* The versions of an atomic object show by themselves which fields they lack. */
-static enum err add_markers(const struct writing *writing, const struct policy *policy,
-			    struct state *state)
+static enum err add_markers(const struct writing *writing, struct state *state)
 {
-	if (policy->atomic && !policy->writes_fields)
-		return ERR_OK;
 	return removal_add_markers(writing->write,
 				   (const struct object *[]){&writing->old, &writing->new},
 				   writing->arena, state);
@@ -170,17 +166,17 @@ static enum err write_cells(struct writing *writing, const struct policy *policy
 	if (!birth || policy->update_wins || (write->closes && write->closes->birth)) {
 		e = state_create(&writing->new, &write->dot, write->stamp, writing->arena,
 				 ret_state);
-		return e ? e : add_markers(writing, policy, ret_state);
+		return e ? e : add_markers(writing, ret_state);
 	}
 	e = update(writing, birth, extent_of(writing, policy, birth), ret_state);
 	if (!e)
-		e = add_markers(writing, policy, ret_state);
+		e = add_markers(writing, ret_state);
 	if (!e && !writing->plain)
 		e = shows(writing, policy, ret_state, &shown);
 	if (e || shown)
 		return e;
 	e = update(writing, birth, EXTENT_EVERYTHING, ret_state);
-	return e ? e : add_markers(writing, policy, ret_state);
+	return e ? e : add_markers(writing, ret_state);
 }
 
 enum err state_write(const struct write *write, const struct policy *policy, struct arena *arena,

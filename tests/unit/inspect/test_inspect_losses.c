@@ -144,7 +144,7 @@ static void test_a_superseded_removal_is_in_both_journals(void **state)
 	finish();
 }
 
-static void test_a_removal_that_meets_no_change_leaves_nothing(void **state)
+static void test_a_removal_that_meets_no_change_is_no_conflict(void **state)
 {
 	size_t cells;
 
@@ -159,10 +159,10 @@ static void test_a_removal_that_meets_no_change_leaves_nothing(void **state)
 	put_binding(hub, "", SUBJECTS("\"contractor\""));
 	deliver();
 	assert_int_equal(count_cells(site, BINDING), cells + 1);
-	put_binding(site, "", "");
-	assert_int_equal(count_cells(site, BINDING), cells);
 	put_binding(site, "", SUBJECTS("\"again\""));
+	put_binding(hub, LABEL, "");
 	deliver();
+	assert_int_equal(count_cells(site, BINDING), cells + 2);
 	assert_int_equal(count_listed(HUB) + count_listed(BERLIN), 0);
 	finish();
 }
@@ -215,6 +215,32 @@ static void test_markers_are_bounded_during_an_outage(void **state)
 		put_settings(site, "", data);
 	}
 	assert_in_range(count_cells(site, SETTINGS), 200, 256);
+	deliver();
+	put_settings(hub, LABEL, data);
+	assert_in_range(count_cells(hub, SETTINGS), 8, 16);
+	finish();
+}
+
+/* The hub's second write drops most markers, because the site has received them. */
+static void test_a_write_that_undoes_a_held_removal_lists_it(void **state)
+{
+	char data[1500] = ",\"data\":{";
+
+	(void)state;
+	transfer = BY_WINDOW;
+	snprintf(strchr(data, 0), 1400, "\"%01200u\":\"1\"}", 0);
+	start_twin("{on-reconnect: hold}");
+	put_settings(site, "", data);
+	deliver();
+	put_settings(hub, "", "");
+	deliver();
+	put_settings(hub, LABEL, "");
+	deliver();
+	assert_true(shows(site, SETTINGS, "data"));
+	data[strlen(data) - 3] = '2';
+	put_settings(site, "", data);
+	deliver();
+	assert_int_equal(count_listed(BERLIN), 1);
 	finish();
 }
 
@@ -305,9 +331,10 @@ int main(void)
 		cmocka_unit_test(test_a_removal_that_meets_a_change_is_a_conflict),
 		cmocka_unit_test(test_the_change_can_be_taken_instead_of_the_removal),
 		cmocka_unit_test(test_a_superseded_removal_is_in_both_journals),
-		cmocka_unit_test(test_a_removal_that_meets_no_change_leaves_nothing),
+		cmocka_unit_test(test_a_removal_that_meets_no_change_is_no_conflict),
 		cmocka_unit_test(test_removed_entries_conflict_except_for_labels),
 		cmocka_unit_test(test_markers_are_bounded_during_an_outage),
+		cmocka_unit_test(test_a_write_that_undoes_a_held_removal_lists_it),
 		cmocka_unit_test(test_an_edit_that_a_new_storage_version_hides_is_a_conflict),
 		cmocka_unit_test(test_a_difference_in_the_status_is_no_conflict),
 		cmocka_unit_test(test_a_certificate_and_its_key_come_from_one_write),
