@@ -162,7 +162,7 @@ static void test_a_removal_that_meets_no_change_is_no_conflict(void **state)
 	put_binding(site, "", SUBJECTS("\"again\""));
 	put_binding(hub, LABEL, "");
 	deliver();
-	assert_int_equal(count_cells(site, BINDING), cells + 2);
+	assert_true(shows(hub, BINDING, "again"));
 	assert_int_equal(count_listed(HUB) + count_listed(BERLIN), 0);
 	finish();
 }
@@ -240,7 +240,9 @@ static void test_a_write_that_undoes_a_held_removal_lists_it(void **state)
 	data[strlen(data) - 3] = '2';
 	put_settings(site, "", data);
 	deliver();
+	decide("pending approve --all");
 	assert_int_equal(count_listed(BERLIN), 1);
+	says("closed");
 	finish();
 }
 
