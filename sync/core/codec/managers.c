@@ -179,31 +179,51 @@ static bool change_set(struct work *work, const struct format *format, set_opera
 	       (!set->size || wrap(work, FIELDS_RAW, set));
 }
 
-static bool change_entry(struct work *work, set_operation_fn *operation, const struct column *entry,
-			 struct bytes other, struct bytes *ret_changed)
+struct entry_pair {
+	const struct format *format;
+	struct items fields[2];
+	struct item *sets[2], *times[2]; /* NULL if absent */
+	int time_order;			 /* negative if the second entry is the later one */
+};
+
+static bool read_pair(struct work *work, const struct column *entry, struct bytes other,
+		      struct entry_pair *pair)
 {
 	const struct format *format = format_of(peek_metadata_format(&entry->id));
 	const struct column_id time_id = {.layout = entry->id.layout, .sub = BYTES_LITERAL("time")};
 	struct bytes versions[2] = {entry->bytes, other};
-	struct item *sets[2], *times[2];
-	struct items fields[2];
 
+	*pair = (struct entry_pair){.format = format};
 	for (int i = 0; i < 2; i++) {
+		struct items *fields = &pair->fields[i];
+
 		if (!format || (format->format == OBJECT_PROTO && !unwrap(work, &versions[i])) ||
-		    !format->read_fields(work, versions[i], &fields[i]))
+		    !format->read_fields(work, versions[i], fields))
 			return false;
-		sets[i] = items_find(&fields[i], format->format, "fieldsV1", ENTRY_FIELDS);
-		times[i] = items_find(&fields[i], format->format, "time", ENTRY_TIME);
+		pair->sets[i] = items_find(fields, format->format, "fieldsV1", ENTRY_FIELDS);
+		pair->times[i] = items_find(fields, format->format, "time", ENTRY_TIME);
 	}
-	if (operation == unite_sets && times[0] && times[1] &&
-	    scalar_compare(&time_id, times[0]->whole, times[1]->whole) < 0)
-		*times[0] = *times[1];
-	if (!sets[0] || !sets[1] || !change_set(work, format, operation, sets))
+	if (pair->times[0] && pair->times[1])
+		pair->time_order =
+			scalar_compare(&time_id, pair->times[0]->whole, pair->times[1]->whole);
+	return pair->sets[0] && pair->sets[1];
+}
+
+static bool change_entry(struct work *work, set_operation_fn *operation, const struct column *entry,
+			 struct bytes other, struct bytes *ret_changed)
+{
+	struct entry_pair pair;
+
+	if (!read_pair(work, entry, other, &pair) ||
+	    !change_set(work, pair.format, operation, pair.sets))
 		return false;
+	if (operation == unite_sets && pair.time_order < 0)
+		*pair.times[0] = *pair.times[1];
 	*ret_changed = bytes_of(NULL, 0);
-	return !sets[0]->value.size ||
-	       (put_field(work, format, sets[0]) && put_fields(work, format, fields, ret_changed) &&
-		(format->format != OBJECT_PROTO || wrap(work, ENTRY_LIST, ret_changed)));
+	return !pair.sets[0]->value.size ||
+	       (put_field(work, pair.format, pair.sets[0]) &&
+		put_fields(work, pair.format, pair.fields, ret_changed) &&
+		(pair.format->format != OBJECT_PROTO || wrap(work, ENTRY_LIST, ret_changed)));
 }
 
 static enum err change(struct column *entry, set_operation_fn *operation, struct bytes other,
@@ -225,4 +245,14 @@ enum err managers_unite(struct column *entry, struct bytes other, struct arena *
 enum err managers_subtract(struct column *entry, struct bytes other, struct arena *arena)
 {
 	return change(entry, subtract_sets, other, arena);
+}
+
+enum err managers_compare_times(const struct column *entry, struct bytes other, struct arena *arena,
+				int *ret_order)
+{
+	struct work work = {.arena = arena};
+	struct entry_pair pair;
+
+	*ret_order = read_pair(&work, entry, other, &pair) ? pair.time_order : 0;
+	return work.no_memory ? fault(ERR_NOMEM, "an entry of managedFields") : ERR_OK;
 }

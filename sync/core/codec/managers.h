@@ -17,6 +17,9 @@ bool managers_is_applier(const struct column_id *id);
 /* Returns the entry's time as it is stored.  It changes when the manager changes the object, and
  * not when another manager takes one of its fields. */
 enum err managers_time(const struct column *entry, struct arena *arena, struct bytes *ret_time);
+/* The order is negative if `other`, which may be any entry, has the later time. */
+enum err managers_compare_times(const struct column *entry, struct bytes other, struct arena *arena,
+				int *ret_order);
 /* Adds the fields of `other`, another version of the entry, and keeps the later time.  The entry
  * stays as it is if one of the two is malformed. */
 enum err managers_unite(struct column *entry, struct bytes other, struct arena *arena);

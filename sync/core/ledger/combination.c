@@ -261,7 +261,7 @@ static enum err rewrite(struct acceptance *acceptance, const struct combination 
 		       : fault(ERR_NOMEM, "an object of %zu columns", write->object->count);
 }
 
-/* The twin's next write may start from its own version, without any write of the site. */
+/* The twin's next write may start from its own version, without having seen the site's. */
 static void advance_bases(const struct combination *combination, const struct dot *dot)
 {
 	for (size_t i = 0; i < combination->count; i++) {
@@ -272,6 +272,9 @@ static void advance_bases(const struct combination *combination, const struct do
 		base->stamp = theirs->stamp;
 		base->value = theirs->value;
 		base->latest = *dot;
+		base->combined_at = dot->revision;
+		unseen_digest(&combination->fields[i].id,
+			      &combination->fields[i].versions[COMBINE_OURS], base->combined_from);
 		base->peer.revision = 0;
 		base->outcome = bytes_of(NULL, 0);
 	}

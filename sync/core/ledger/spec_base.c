@@ -18,6 +18,7 @@ static bool take_dot(struct wire *wire, struct dot *ret_dot)
 
 static bool take_base(struct wire *wire, struct spec_base *base)
 {
+	struct bytes digest = {0};
 	uint64_t is_void = 0;
 	bool ok;
 
@@ -32,7 +33,11 @@ static bool take_base(struct wire *wire, struct spec_base *base)
 	     revision_take(wire, &base->peer.revision) &&
 	     wire_take_bytes(wire, SIZE_MAX, &base->applier) &&
 	     wire_take_bytes(wire, SIZE_MAX, &base->applied_at) &&
+	     revision_take(wire, &base->combined_at) &&
+	     wire_take_bytes(wire, UNSEEN_DIGEST_BYTES, &digest) &&
 	     wire_take_bytes(wire, SIZE_MAX, &base->outcome) && wire_take_number(wire, 1, &is_void);
+	if (digest.size)
+		memcpy(base->combined_from, digest.data, digest.size);
 	base->peer.actor = base->hub;
 	base->is_void = is_void;
 	return ok;
@@ -47,6 +52,8 @@ static bool put_base(struct buffer *record, const struct spec_base *base)
 	       wire_put_bytes(record, base->field) &&
 	       wire_put_number(record, (uint64_t)base->peer.revision) &&
 	       wire_put_bytes(record, base->applier) && wire_put_bytes(record, base->applied_at) &&
+	       wire_put_number(record, (uint64_t)base->combined_at) &&
+	       wire_put_bytes(record, bytes_of(base->combined_from, UNSEEN_DIGEST_BYTES)) &&
 	       wire_put_bytes(record, base->outcome) && wire_put_number(record, base->is_void);
 }
 

@@ -109,3 +109,26 @@ enum err combinable_overwrite(struct state *state, const struct column_id *id,
 	state->births = birth;
 	return ERR_OK;
 }
+
+enum err combinable_add(struct state *state, const struct column_id *id,
+			const struct sibling *version, struct arena *arena)
+{
+	const struct cell *old = birth_cell(state->births, id);
+	struct sibling *siblings = arena_calloc(arena, 2, sizeof(*siblings));
+	struct cell *cell;
+	bool is_first;
+	enum err e;
+
+	assert(old && old->count == 1 && version->value.size);
+	if (!siblings)
+		return fault(ERR_NOMEM, "two versions");
+	is_first = dot_compare(&version->dot, &old->siblings->dot) < 0;
+	siblings[!is_first] = *version;
+	siblings[is_first] = *old->siblings;
+	e = combinable_overwrite(state, id, version, arena);
+	if (e)
+		return e;
+	cell = (struct cell *)birth_cell(state->births, id); /* of the new copy */
+	*cell = (struct cell){cell->id, siblings, 2};
+	return ERR_OK;
+}

@@ -33,5 +33,8 @@ bool combinable_next_conflict(const struct state *state, size_t *at,
  * is absent afterwards.  The state that `state` was copied from does not change. */
 enum err combinable_overwrite(struct state *state, const struct column_id *id,
 			      const struct sibling *version, struct arena *arena);
+/* Adds a version to a column that has exactly one. */
+enum err combinable_add(struct state *state, const struct column_id *id,
+			const struct sibling *version, struct arena *arena);
 
 #endif

@@ -22,19 +22,36 @@ static bool is_effective(const struct ownership_merge *merge, const struct cell 
 	       column_id_find(object->columns, object->count, sizeof(*object->columns), &cell->id);
 }
 
-/* Removes from `entry` what `rival` owns on the side of `other`, where `other` does not own it. */
-static enum err remove_taken(const struct ownership_merge *merge, const struct cell *rival,
-			     const struct sibling *other, struct column *entry)
+/* If both managers have two versions, a field can have one of them as its owner on each side.  It
+ * goes to the manager that has written later.  Within one second, the smaller entry is taken for
+ * the later one, because the creator of an object owns most fields. */
+static enum err may_take(const struct cell *rival, const struct column *taker, struct bytes own,
+			 struct arena *arena, bool *ret_may)
 {
+	int order = 1;
+	enum err e = rival->count > 1 ? managers_compare_times(taker, own, arena, &order) : ERR_OK;
+
+	*ret_may = order ? order > 0 : taker->bytes.size < own.size;
+	return e;
+}
+
+/* Removes from `entry`, which is version `at` of the cell, what `rival` owns on the other side,
+ * where the cell's manager does not own it. */
+static enum err remove_taken(const struct ownership_merge *merge, const struct cell *rival,
+			     const struct cell *cell, size_t at, struct column *entry)
+{
+	const struct sibling *other = &cell->siblings[!at];
 	enum err e = ERR_OK;
 
 	for (size_t i = 0; !e && entry->bytes.size && i < rival->count; i++) {
 		struct column taken = {rival->id, rival->siblings[i].value};
+		bool takes = false;
 
-		if (actor_compare(&rival->siblings[i].dot.actor, &other->dot.actor))
-			continue;
-		e = managers_subtract(&taken, other->value, merge->arena);
-		if (!e && taken.bytes.size)
+		if (!actor_compare(&rival->siblings[i].dot.actor, &other->dot.actor))
+			e = may_take(rival, &taken, cell->siblings[at].value, merge->arena, &takes);
+		if (!e && takes)
+			e = managers_subtract(&taken, other->value, merge->arena);
+		if (!e && takes && taken.bytes.size)
 			e = managers_subtract(entry, taken.bytes, merge->arena);
 	}
 	return e;
@@ -52,7 +69,7 @@ static enum err find_kept(const struct ownership_merge *merge, const struct cell
 
 		if (rival != cell && managers_name(&rival->id).data && is_effective(merge, rival) &&
 		    rivals++ < RIVALS_MAX)
-			e = remove_taken(merge, rival, &cell->siblings[!at], ret_entry);
+			e = remove_taken(merge, rival, cell, at, ret_entry);
 	}
 	return e;
 }

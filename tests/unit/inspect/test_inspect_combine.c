@@ -1,75 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A site combines its edit with that of its twin through its API server. */
 #include "sync/core/engine/combine/combiner.h"
-#include "tests/unit/inspect/api_server.h"
-
-#define PAUSED ",\"paused\":true"
-#define MANAGER(name, operation, time, fields)                                                    \
-	"{\"manager\":\"" name "\",\"operation\":\"" operation "\",\"apiVersion\":\"apps/v1\"," \
-	"\"time\":\"2026-01-0" time "T00:00:00Z\",\"fieldsV1\":{" fields "}}"
-#define MANAGERS(entries) ",\"managedFields\":[" entries "]"
-#define HELM(time, fields) MANAGER("helm", "Apply", time, "\"f:spec\":{" fields "}")
-#define OWNS(name) "\"f:" name "\":{}"
-#define APPLIED(text) \
-	",\"annotations\":{\"kubectl.kubernetes.io/last-applied-configuration\":\"" text "\"}"
-
-static void put_web(struct rig_site *server, const char *metadata, const char *image,
-		    const char *more)
-{
-	char text[2048];
-
-	snprintf(text, sizeof(text),
-		 "{\"kind\":\"Deployment\",\"apiVersion\":\"apps/v1\",\"metadata\":{\"name\":"
-		 "\"web\",\"namespace\":\"shop\",\"uid\":\"w\",\"generation\":2%s},\"spec\":{"
-		 "\"template\":{\"spec\":{\"containers\":[{\"name\":\"app\",\"image\":\"%s\"}]}}%s}"
-		 "}",
-		 metadata, image, more);
-	rig_put(server, WEB, text);
-}
-
-static void create_web(const char *gates, struct rig_site *creator, const char *metadata)
-{
-	start_twin(gates);
-	start_api(WEB);
-	put_web(creator, metadata, "app:1", "");
-	deliver();
-	ask(BERLIN, "pending approve --all");
-}
-
-/* The twin's version would win if the hub is the creator. */
-static void edit_apart(const char *gates, struct rig_site *creator)
-{
-	create_web(gates, creator, "");
-	put_web(hub, "", "app:2", "");
-	put_web(site, "", "app:1", PAUSED);
-}
-
-static size_t count_listed(size_t server)
-{
-	ask(server, "conflicts list --output json");
-	return count_in("conflicts");
-}
-
-static void expect_combined(void)
-{
-	serve_api();
-	deliver();
-	assert_true(shows(hub, WEB, "app:2") && shows(hub, WEB, "paused"));
-	assert_false(shows(site, WEB, "kedge"));
-	assert_int_equal(count_listed(HUB) + count_listed(BERLIN), 0);
-	assert_int_equal(api.events, api.puts);
-	finish();
-}
-
-static void expect_conflict(const char *why)
-{
-	serve_api();
-	deliver();
-	assert_int_equal(api.puts, 0);
-	assert_int_equal(count_open(site), 1);
-	ask(BERLIN, "conflicts explain " WEB);
-	says(why);
-}
+#include "tests/unit/inspect/edited_web.h"
 
 static void wait_ms(int64_t ms)
 {
@@ -126,6 +58,60 @@ static void test_a_write_of_the_site_meanwhile_is_combined_too(void **state)
 	serve_api();
 	assert_true(shows(site, WEB, "minReadySeconds"));
 	expect_combined();
+}
+
+#define READY ",\"minReadySeconds\":5"
+
+/* The twin's client starts from the version that has won there. */
+static void test_a_write_of_the_twin_meanwhile_is_combined_too(void **state)
+{
+	(void)state;
+	for (transfer = BY_WINDOW; transfer <= BY_ONE_COMMIT; transfer++)
+		for (size_t creator = 0; creator < 2; creator++) {
+			edit_apart("{}", &rig.sites[creator]);
+			deliver();
+			put_web(hub, "", creator == HUB ? "app:2" : "app:1",
+				creator == HUB ? READY : PAUSED READY);
+			deliver();
+			assert_true(shows(site, WEB, "paused") && shows(site, WEB, "app:1"));
+			serve_api();
+			deliver();
+			assert_true(shows(hub, WEB, "app:2") && shows(hub, WEB, "paused") &&
+				    shows(hub, WEB, "minReadySeconds"));
+			assert_int_equal(count_open(site) + count_open(hub), 0);
+			finish();
+		}
+}
+
+static void test_a_write_of_the_twin_before_the_combination_arrives_is_combined(void **state)
+{
+	(void)state;
+	for (transfer = BY_WINDOW; transfer <= BY_ONE_COMMIT; transfer++) {
+		edit_apart("{}", hub);
+		deliver();
+		serve_api();
+		put_web(hub, "", "app:3", "");
+		deliver();
+		serve_api();
+		deliver();
+		assert_true(shows(hub, WEB, "app:3") && shows(hub, WEB, "paused"));
+		assert_int_equal(count_open(site) + count_open(hub), 0);
+		finish();
+	}
+}
+
+static void test_a_resolution_at_the_hub_meanwhile_stands(void **state)
+{
+	(void)state;
+	transfer = BY_WINDOW;
+	edit_apart("{}", hub);
+	deliver();
+	ask(HUB, "conflicts resolve " WEB " --take hub");
+	deliver();
+	serve_api();
+	deliver();
+	assert_false(shows(site, WEB, "paused"));
+	finish();
 }
 
 static bool drop_windows_of_site(struct rig_link *link, struct bytes bytes)
@@ -196,73 +182,6 @@ static void test_a_removed_list_and_an_absent_one_are_combined(void **state)
 		assert_int_equal(count_listed(BERLIN), 0);
 		finish();
 	}
-}
-
-/* --- ownership -------------------------------------------------------------------------------- */
-
-static void edit_managed(const char *site_managers)
-{
-	create_web("{}", hub, MANAGERS(HELM("1", OWNS("a") "," OWNS("b"))));
-	put_web(hub, MANAGERS(HELM("2", OWNS("a") "," OWNS("b") "," OWNS("template"))), "app:2",
-		"");
-	put_web(site, site_managers, "app:1", PAUSED);
-	deliver();
-}
-
-#define KUBECTL(fields) MANAGER("kubectl", "Update", "3", "\"f:spec\":{" fields "}")
-
-/* The site's kubectl has taken the field b from Helm. */
-static void test_each_field_stays_with_the_manager_that_set_it(void **state)
-{
-	(void)state;
-	transfer = BY_WINDOW;
-	edit_managed(MANAGERS(HELM("1", OWNS("a")) "," KUBECTL(OWNS("b") "," OWNS("paused"))));
-	serve_api();
-	assert_true(shows(site, WEB, HELM("2", OWNS("a") "," OWNS("template"))));
-	assert_true(shows(site, WEB, KUBECTL(OWNS("b") "," OWNS("paused"))));
-	expect_combined();
-}
-
-static void test_the_manager_of_a_losing_edit_takes_no_field(void **state)
-{
-	(void)state;
-	transfer = BY_WINDOW;
-	edit_managed(MANAGERS(HELM("1", OWNS("a") "," OWNS("c")) "," KUBECTL(OWNS("b"))));
-	api.refusal = 422;
-	expect_conflict("the server's reason");
-	assert_true(shows(hub, WEB,
-			  HELM("2", OWNS("a") "," OWNS("b") "," OWNS("c") "," OWNS("template"))));
-	assert_false(shows(hub, WEB, "kubectl"));
-	finish();
-}
-
-static void test_an_outdated_manager_does_not_win_without_an_api_server(void **state)
-{
-	(void)state;
-	transfer = BY_WINDOW;
-	start_twin("{}");
-	put_web(site, MANAGERS(HELM("1", OWNS("a") "," OWNS("b"))), "app:1", "");
-	deliver();
-	put_web(site, MANAGERS(HELM("1", "\"f:a\":{" OWNS("x") "}")), "app:1", "");
-	put_web(hub, LABEL MANAGERS(HELM("2", OWNS("a") "," OWNS("c"))), "app:1", "");
-	deliver();
-	assert_true(shows(hub, WEB, HELM("2", "\"f:a\":{\".\":{}," OWNS("x") "}," OWNS("c"))));
-	finish();
-}
-
-static void test_a_manager_outlives_its_losing_spec(void **state)
-{
-	(void)state;
-	transfer = BY_WINDOW;
-	start_twin("{}");
-	put_web(site, MANAGERS(HELM("1", OWNS("a"))), "app:1", "");
-	deliver();
-	put_web(site, MANAGERS(HELM("1", OWNS("a"))), "app:site", "");
-	put_web(hub, MANAGERS(HELM("2", OWNS("a") "," OWNS("c"))), "app:hub", "");
-	deliver();
-	assert_true(shows(hub, WEB, "app:site"));
-	assert_true(shows(hub, WEB, HELM("2", OWNS("a") "," OWNS("c"))));
-	finish();
 }
 
 /* --- what stays a conflict -------------------------------------------------------------------- */
@@ -421,12 +340,12 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_the_site_shows_its_own_edit_until_the_combination),
 		cmocka_unit_test(test_a_write_of_the_site_meanwhile_is_combined_too),
+		cmocka_unit_test(test_a_write_of_the_twin_meanwhile_is_combined_too),
+		cmocka_unit_test(
+			test_a_write_of_the_twin_before_the_combination_arrives_is_combined),
+		cmocka_unit_test(test_a_resolution_at_the_hub_meanwhile_stands),
 		cmocka_unit_test(test_an_outdated_combination_is_not_stored),
 		cmocka_unit_test(test_a_removed_list_and_an_absent_one_are_combined),
-		cmocka_unit_test(test_each_field_stays_with_the_manager_that_set_it),
-		cmocka_unit_test(test_the_manager_of_a_losing_edit_takes_no_field),
-		cmocka_unit_test(test_an_outdated_manager_does_not_win_without_an_api_server),
-		cmocka_unit_test(test_a_manager_outlives_its_losing_spec),
 		cmocka_unit_test(test_two_applied_manifests_stay_a_conflict),
 		cmocka_unit_test(test_a_collision_ends_the_hold),
 		cmocka_unit_test(test_an_invalid_combination_is_final_and_a_forbidden_one_is_not),

@@ -376,16 +376,14 @@ static enum err note_siblings(struct one *one)
 		       : merge_note(merge, NOTICE_SIBLINGS, change.key, bytes_of(NULL, 0));
 }
 
-static enum err decide(struct one *one, const struct passing *passing)
+static enum err decide(struct one *one, struct passing *passing)
 {
-	struct spec_merge spec = {one->merge,  passing,	     {&one->theirs, &one->there},
-				  one->merged, one->visible, .dot.revision = 0};
+	struct spec_merge spec = {one->merge,	passing,       {&one->theirs, &one->there},
+				  &one->merged, &one->visible, .write.stamp = 0};
 	enum err e = spec_merge_decide(&spec, &one->held);
 
-	one->merged = spec.state;
-	one->visible = spec.visible;
-	one->unknown[one->unknown_count] = spec.dot;
-	one->has_own_write = spec.dot.revision;
+	one->unknown[one->unknown_count] = spec.write.dot;
+	one->has_own_write = spec.write.dot.revision;
 	return e;
 }
 

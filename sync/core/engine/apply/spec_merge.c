@@ -5,6 +5,7 @@
 #include "sync/core/codec/managers.h"
 #include "sync/core/codec/template_generation.h"
 #include "sync/core/ledger/combination.h"
+#include "sync/core/ledger/journal.h"
 #include "sync/core/ledger/unseen.h"
 #include "sync/core/merge/combinable.h"
 #include "sync/core/merge/ownership.h"
@@ -17,13 +18,25 @@
 
 /* --- the site's own writes -------------------------------------------------------------------- */
 
-/* Makes the state, which `write` has changed, the result of the merge. */
-static enum err take_write(struct spec_merge *spec_merge, const struct policy *policy,
-			   const struct sibling *write, const struct state *state)
+/* All changes of one key are one write. */
+static enum err begin_write(struct spec_merge *spec_merge, struct sibling *ret_write)
 {
-	spec_merge->dot = write->dot;
-	spec_merge->state = *state;
-	return state_visible(state, policy, &spec_merge->merge->arena, &spec_merge->visible);
+	struct merge *merge = spec_merge->merge;
+	enum err e = spec_merge->write.dot.revision
+			     ? ERR_OK
+			     : key_begin_own_write(merge->engine->stamper, merge->apply,
+						   &spec_merge->write);
+
+	*ret_write = spec_merge->write;
+	return e;
+}
+
+/* Makes the state, which that write has changed, the result of the merge. */
+static enum err take_write(struct spec_merge *spec_merge, const struct policy *policy,
+			   const struct state *state)
+{
+	*spec_merge->state = *state;
+	return state_visible(state, policy, &spec_merge->merge->arena, spec_merge->visible);
 }
 
 static enum err raise_template_generation(struct spec_merge *spec_merge,
@@ -31,40 +44,39 @@ static enum err raise_template_generation(struct spec_merge *spec_merge,
 {
 	struct arena *arena = &spec_merge->merge->arena;
 	struct object before, after;
-	struct state state = spec_merge->state;
+	struct state state = *spec_merge->state;
 	struct column column = {0};
 	struct sibling write;
 	enum err e = object_split(spec_merge->passing->row->kv.value, arena, &before);
 
 	if (!e)
-		e = object_split(spec_merge->visible.value, arena, &after);
+		e = object_split(spec_merge->visible->value, arena, &after);
 	if (!e)
 		e = template_generation_raise(&before, &after, false, arena, &column);
 	if (e || !column.bytes.size)
 		return e;
-	e = key_begin_own_write(spec_merge->merge->engine->stamper, spec_merge->merge->apply,
-				&write);
+	e = begin_write(spec_merge, &write);
 	write.value = column.bytes;
 	if (!e)
 		e = combinable_overwrite(&state, &column.id, &write, arena);
-	return e ? e : take_write(spec_merge, policy, &write, &state);
+	return e ? e : take_write(spec_merge, policy, &state);
 }
 
 /* Most merges change no entry, and must not end the revision, so the first run only finds out. */
 static enum err merge_ownership(struct spec_merge *spec_merge, const struct policy *policy)
 {
 	struct merge *merge = spec_merge->merge;
-	struct state state = spec_merge->state;
+	struct state state = *spec_merge->state;
 	struct sibling write = {0};
 	enum err e = ownership_merge_effective(&state, policy, &write, &merge->arena);
 
-	if (e || state.births == spec_merge->state.births)
+	if (e || state.births == spec_merge->state->births)
 		return e;
-	state = spec_merge->state;
-	e = key_begin_own_write(merge->engine->stamper, merge->apply, &write);
+	state = *spec_merge->state;
+	e = begin_write(spec_merge, &write);
 	if (!e)
 		e = ownership_merge_effective(&state, policy, &write, &merge->arena);
-	return e ? e : take_write(spec_merge, policy, &write, &state);
+	return e ? e : take_write(spec_merge, policy, &state);
 }
 
 /* --- the proof of the ancestor ---------------------------------------------------------------- */
@@ -121,6 +133,10 @@ static bool prove_ancestors(const struct spec_merge *spec_merge, struct spec_bas
 
 		if (!base || base->is_void || has_version(passing->old, base, theirs))
 			continue;
+		/* The twin had the site's version in a conflict, and did not show it. */
+		if (base->combined_at &&
+		    unseen_has_digest(passing->entry->unseen, base->combined_from))
+			base->first.revision = base->combined_at;
 		base->is_void = actor_compare(&base->first.actor, &self) ||
 				!started_from_base(spec_merge, base, &versions.cell->id, theirs);
 		base->peer = *theirs;
@@ -128,6 +144,79 @@ static bool prove_ancestors(const struct spec_merge *spec_merge, struct spec_bas
 		is_changed = true;
 	}
 	return is_changed;
+}
+
+/* --- a write of the twin during the wait ------------------------------------------------------ */
+
+/* An operator's resolution writes only values that the object had, and must stand. */
+static bool has_new_edit(const struct passing *passing)
+{
+	const struct birth *birth = passing->merged->births;
+
+	for (size_t i = 0; i < birth->count; i++) {
+		const struct cell *cell = &birth->cells[i];
+		const struct cell *old = birth_cell(passing->old->births, &cell->id);
+		bool is_known = false;
+
+		for (size_t j = 0; old && j < old->count; j++)
+			is_known |= bytes_equal(old->siblings[j].value, cell->siblings->value);
+		if (!is_known && journal_is_edit(&cell->id) && !column_is_account(&cell->id))
+			return true;
+	}
+	return false;
+}
+
+/* Returns the version that the twin's client has not seen, if it has seen the other one. */
+static const struct sibling *find_overlooked(const struct passing *passing,
+					     const struct combined_field *field)
+{
+	const struct sibling *ours = &field->versions[COMBINE_OURS];
+	const struct sibling *theirs = &field->versions[COMBINE_THEIRS];
+	const struct field_versions_found now =
+		combinable_versions(passing->merged, field->id.field);
+	bool is_ours = unseen_has(passing->entry->unseen, &field->id, ours);
+
+	if (now.count != 1 || !now.cell || !column_id_equal(&now.cell->id, &field->id) ||
+	    actor_compare(&now.list->dot.actor, &field->base->hub) || !ours->value.size ||
+	    !theirs->value.size ||
+	    is_ours == unseen_has(passing->entry->unseen, &field->id, theirs))
+		return NULL;
+	return is_ours ? ours : theirs;
+}
+
+/* The twin shows one of the two versions until the combination arrives, and a write there replaces
+ * both.  The site writes the other version again, so that it is combined with that write. */
+static enum err keep_overlooked(struct spec_merge *spec_merge, const struct policy *policy,
+				struct spec_bases *bases, bool *is_changed)
+{
+	const struct passing *passing = spec_merge->passing;
+	struct merge *merge = spec_merge->merge;
+	struct combination waiting;
+	enum err e = ERR_OK;
+
+	if (!combination_find(passing->old, bases, &waiting) ||
+	    !dot_equal(&passing->old->births->dot, &passing->merged->births->dot) ||
+	    !combination_is_possible(passing->merged) || !has_new_edit(passing))
+		return ERR_OK;
+	for (size_t i = 0; !e && i < waiting.count; i++) {
+		const struct combined_field *field = &waiting.fields[i];
+		const struct sibling *overlooked = find_overlooked(passing, field);
+		struct state state = *spec_merge->state;
+		struct sibling write;
+
+		if (!overlooked)
+			continue;
+		field->base->peer = combinable_versions(&state, field->id.field).list->dot;
+		e = begin_write(spec_merge, &write);
+		write.value = overlooked->value;
+		field->base->latest = write.dot;
+		*is_changed = true;
+		if (!e)
+			e = combinable_add(&state, &field->id, &write, &merge->arena);
+		if (!e)
+			e = take_write(spec_merge, policy, &state);
+	}
+	return e;
 }
 
 /* --- what prevents a combination -------------------------------------------------------------- */
@@ -211,6 +300,10 @@ static enum err prepare_combination(struct spec_merge *spec_merge, const struct 
 	if (e)
 		return e;
 	is_new = prove_ancestors(spec_merge, &bases);
+	if (combination_is_held(&former))
+		e = keep_overlooked(spec_merge, policy, &bases, &is_new);
+	if (e)
+		return e;
 	is_ready = combination_find(passing->merged, &bases, &combination);
 	if (is_ready && is_new)
 		e = check_new_versions(spec_merge, policy, &combination, &is_ready);
@@ -226,14 +319,16 @@ static enum err prepare_combination(struct spec_merge *spec_merge, const struct 
 static enum err decide_edited(struct spec_merge *spec_merge, const struct key_policy *policy,
 			      struct held_record *ret_held)
 {
-	struct passing passing = *spec_merge->passing;
-	bool has_versions = !state_is_settled(passing.merged);
+	struct passing *passing = spec_merge->passing;
+	bool has_versions;
 	enum err e = ERR_OK;
 
-	if (has_versions && spec_base_is_of_kind(&policy->subject))
-		e = prepare_combination(spec_merge, &policy->policy, &passing.awaits_combination);
+	if (spec_base_is_of_kind(&policy->subject) &&
+	    !(state_is_settled(passing->merged) && state_is_settled(passing->old)))
+		e = prepare_combination(spec_merge, &policy->policy, &passing->awaits_combination);
+	has_versions = !state_is_settled(passing->merged);
 	if (!e)
-		e = gate_decide(spec_merge->merge, &passing, ret_held);
+		e = gate_decide(spec_merge->merge, passing, ret_held);
 	if (e || (ret_held->why.size && ret_held->cause == HELD_UNFIT))
 		return e;
 	spec_merge->merge->counts.combination_holds += combination_is_held(ret_held);
@@ -262,9 +357,9 @@ enum err spec_merge_decide(struct spec_merge *spec_merge, struct held_record *re
 	    rules_flow(&policy.subject, NULL) != FLOW_BOTH)
 		return e ? e : gate_decide(merge, passing, ret_held);
 	e = decide_edited(spec_merge, &policy, ret_held);
-	if (e || !spec_merge->dot.revision)
+	if (e || !spec_merge->write.dot.revision)
 		return e;
 	merge->counts.own_writes++;
-	atomic_store(&stamper->written[merge->group], spec_merge->dot.revision);
+	atomic_store(&stamper->written[merge->group], spec_merge->write.dot.revision);
 	return ERR_OK;
 }

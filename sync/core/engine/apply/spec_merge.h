@@ -7,9 +7,11 @@
  * that its controllers never act on the version that would have lost.  Without that proof, or if a
  * gate would hold the twin's version, the conflict stays.
  *
- * The site also makes two writes of its own in the row of the merge.  To the hub they are ordinary
- * writes, so all releases select the same effective value.
+ * The site also makes a write of its own in the row of the merge.  To the hub that is an ordinary
+ * write, so all releases select the same effective value.
  *
+ * - A version that waits for its combination is written again if a client of the twin has replaced
+ *   it without having seen it.
  * - The versions of each entry in managedFields are merged (sync/core/merge/ownership.h).  For a
  *   change that waits for its combination, that happens when the wait ends.
  * - A DaemonSet whose template changes gets a new number, so that its Pods roll
@@ -23,12 +25,12 @@
 
 struct spec_merge {
 	struct merge *merge;
-	const struct passing *passing;
+	struct passing *passing;
 	struct side hub; /* the state that the hub has sent, and its context */
-	/* These start as the result of the merge, and include the site's write afterwards. */
-	struct state state;
-	struct visible visible;
-	struct dot dot; /* of that write; its revision is 0 if there is none */
+	/* The result of the merge, to which `passing` points too.  The site's write changes it. */
+	struct state *state;
+	struct visible *visible;
+	struct sibling write; /* Its revision is 0 if there is none. */
 };
 
 /* Takes the place of gate_decide() for any key. */

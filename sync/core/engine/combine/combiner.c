@@ -293,9 +293,12 @@ static void take_failure(struct engine *engine, unsigned status, struct bytes te
 	struct bytes parts[] = {BYTES_LITERAL("the site's API server does not answer: "), text};
 
 	parts[1].size = MIN(text.size, MESSAGE_BYTES_SHOWN);
-	if (status)
-		parts[0] = BYTES_LITERAL("the site's API server refuses the combination: ");
 	attempt->is_final = is_invalid(status);
+	if (attempt->is_final)
+		parts[0] = BYTES_LITERAL("the site's API server refuses the combination: ");
+	else if (status)
+		parts[0] = BYTES_LITERAL(
+			"kedge tries again after this answer of the site's API server: ");
 	attempt->ends_hold = attempt->is_final || is_forbidden(status, text);
 	if (attempt->ends_hold)
 		note_result(engine);
