@@ -137,6 +137,9 @@ outputs:
         site-holds: >-
           At a hub, the `count` of changes that the site itself holds, and when it `reported` them. `key`, `key-count`,
           `reason` and `why` describe the oldest entry of [`held-at-sites`](#kedge-pending-list).
+        lost-edits: >-
+          The `count` of objects with [lost edits](../alerts.md#kedgeeditlost) that nobody has acknowledged, the `key`
+          of the oldest loss, and `since` when it exists
         deletions-pending: For a site at another hub, the number of deletions that the breaker holds
         held-at-site, site-problems, namespaces: >-
           For a site at another hub, the number of changes that the site holds, the problems that it reports, and its
@@ -254,6 +257,9 @@ outputs:
         shown: The sites whose versions are effective
         id, closed, by: >-
           For a superseded value: its ID for `kedge conflicts restore`, and when and by which site it was superseded
+        release: >-
+          The name of a [Helm release](../how-to/resolve-conflicts.md#repair-a-helm-release) that both sides have
+          changed. The entry has its time in `since`, and the remedy in `why`.
         more: If the list was cut off, the flag that continues it
 
   kedge conflicts show:
@@ -399,6 +405,7 @@ outputs:
   Other commands:
     sources: [shim/app/commands/*.c, shim/app/pair/paired_answers.c, shim/app/serve/site_answer.c,
               shim/app/serve/answers.c, sync/enrol/print.c, sync/inspect/pending.c, sync/inspect/resolve.c,
+              sync/inspect/acknowledge.c,
               sync/inspect/restore.c, sync/inspect/rules_verbs.c, sync/inspect/whereabouts.c,
               sync/inspect/pending_at_site.c, sync/inspect/objects.c, shim/app/pair/site_promotion.c,
               sync/hub/promotion_record.c]
@@ -487,6 +494,8 @@ outputs:
           `key`, `taken`, `columns`, the fields that remain `open`, and a `note` if an object is deleted
         kedge conflicts restore: >-
           `key`, `column`, and the version that was `restored`
+        kedge conflicts acknowledge: >-
+          The `count` of objects, and the first 100 `keys`
         kedge pending diff: >-
           `key`, why it is `held`, the effects of `approve` and `reject`, and the `differences`
         kedge pending approve: >-

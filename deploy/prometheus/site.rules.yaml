@@ -220,6 +220,13 @@ groups:
           summary: "resent writes may have brought deleted objects back on {{ $labels.instance }}"
           description: "Check the entries with the state resent in `kedge conflicts list`."
           runbook_url: "docs/alerts.md#kedgewritesresent"
+      - alert: KedgeEditLost
+        expr: kedge_problem{problem="KedgeEditLost"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "an edit on {{ $labels.instance }} or in its twin has lost to a concurrent change"
+          description: "`kedge status` names the object. Resolve the conflict, restore the value, or run `kedge conflicts acknowledge KEY`."
+          runbook_url: "docs/alerts.md#kedgeeditlost"
       - alert: KedgeConflictJournalFull
         expr: kedge_problem{problem="KedgeConflictJournalFull"} == 1
         labels: {severity: warning}

@@ -277,6 +277,7 @@ tests:
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeDiskFailing"}', values: '1x90'}
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeKeptFilesLarge"}', values: '1x90'}
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeConflictJournalFull"}', values: '1x90'}
+      - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeEditLost"}', values: '1x90'}
       - {series: 'kedge_resent_reports_total{job="kedge",instance="a"}', values: '0x60 2x30'}
       - {series: 'kedge_resent_reports_total{job="kedge",instance="long-ago"}', values: '2x90'}
       - {series: 'kedge_problem{job="kedge",instance="a",problem="KedgeClockWrong"}', values: '1x90'}
@@ -294,6 +295,7 @@ tests:
           - {labels: '{alertname="KedgeDiskFailing"}', value: 1}
           - {labels: '{alertname="KedgeKeptFilesLarge"}', value: 1}
           - {labels: '{alertname="KedgeConflictJournalFull"}', value: 1}
+          - {labels: '{alertname="KedgeEditLost"}', value: 1}
           - {labels: '{alertname="KedgeWritesResent"}', value: 1}
           - {labels: '{alertname="KedgeClockWrong"}', value: 1}
           - {labels: '{alertname="KedgeDataDamaged"}', value: 1}

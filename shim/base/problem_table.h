@@ -125,6 +125,9 @@ enum severity {
 	  "Run `kedge status` at the site; it names the prefix and the remedy.") \
 	X(POD_ACCESS_BROKEN, "KedgePodAccessBroken", WARNING, \
 	  "Run `kedge status` to see the cause.") \
+	X(EDIT_LOST, "KedgeEditLost", WARNING, \
+	  "Run `kedge conflicts list`, and resolve the conflict or restore the value. To accept " \
+	  "the loss, run `kedge conflicts acknowledge KEY`.") \
 	X(CONFLICT_JOURNAL_FULL, "KedgeConflictJournalFull", WARNING, \
 	  "Run `kedge conflicts list`, and restore the values that you need before they are " \
 	  "dropped too.") \

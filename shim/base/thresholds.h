@@ -25,6 +25,7 @@
 #define THRESHOLD_REBOOT_S 150 /* the hub allows this for a reboot, or for a start after a join */
 #define THRESHOLD_HUB_WITNESS_S 3600 /* for a hub that does not answer as a witness */
 #define THRESHOLD_LAG_S 300
+#define THRESHOLD_LOST_EDIT_S 3600 /* leaves time to repeat the edit or to resolve its conflict */
 #define THRESHOLD_ETCD_QUOTA_PERCENT 80
 #define THRESHOLD_POD_ACCESS_S 600 /* the token appears only after Kubernetes has started */
 #define THRESHOLD_CRASHES 5 /* a few power cuts or failover drills in a row are no loop */

@@ -87,3 +87,37 @@ void held_summary_read(const json_t *row, struct held_summary *ret_summary)
 	copy_safely(ret_summary->reason, sizeof(ret_summary->reason), text_of(holds, "reason"));
 	copy_safely(ret_summary->why, sizeof(ret_summary->why), text_of(holds, "why"));
 }
+
+/* --- lost edits ------------------------------------------------------------------------------- */
+
+void lost_summary_of(const struct conflict_counts *counts, struct lost_summary *ret_summary)
+{
+	*ret_summary = counts->lost;
+	copy_safely(ret_summary->key, sizeof(ret_summary->key), bytes_of_string(counts->lost.key));
+}
+
+void lost_summary_put(const struct conflict_counts *counts, struct out *out)
+{
+	struct lost_summary summary;
+
+	lost_summary_of(counts, &summary);
+	if (!summary.count)
+		return;
+	out_begin(out, "lost-edits");
+	out_number(out, "count", summary.count);
+	out_time(out, "since", summary.since_ms);
+	out_format(out, "key", "%s", summary.key);
+	out_end(out);
+}
+
+void lost_summary_read(const json_t *row, struct lost_summary *ret_summary)
+{
+	const json_t *lost = json_object_get(row, "lost-edits");
+	int64_t since_s;
+
+	*ret_summary =
+		(struct lost_summary){.count = json_integer_value(json_object_get(lost, "count"))};
+	if (time_parse(json_string_value(json_object_get(lost, "since")), &since_s))
+		ret_summary->since_ms = since_s * MS_PER_SECOND;
+	copy_safely(ret_summary->key, sizeof(ret_summary->key), text_of(lost, "key"));
+}

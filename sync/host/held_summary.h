@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* held_summary.h - one line about the changes that a site holds, for its hub's status and metrics.
+/* held_summary.h - one line about a site's held changes or lost edits, for the status and metrics.
  *
  * The texts have only printable ASCII characters, and no double quotes, backticks or backslashes.
  * They are therefore safe in a metric's label, and cannot pose as a command in a message. */
@@ -24,5 +24,10 @@ void held_summary_of(const struct engine *engine, struct held_summary *ret_summa
 /* These write and read the member "site-holds" of a site's status row. */
 void held_summary_put(const struct engine *engine, struct out *out);
 void held_summary_read(const json_t *row, struct held_summary *ret_summary);
+
+/* The same three functions for the lost edits of a site, in the member "lost-edits". */
+void lost_summary_of(const struct conflict_counts *counts, struct lost_summary *ret_summary);
+void lost_summary_put(const struct conflict_counts *counts, struct out *out);
+void lost_summary_read(const json_t *row, struct lost_summary *ret_summary);
 
 #endif

@@ -118,6 +118,7 @@ static void put_conflicts(struct out *out, struct daemon_site *site)
 		return;
 	out_number(out, "conflicts", counts.open);
 	out_number(out, "held", counts.held);
+	lost_summary_put(&counts, out);
 	if (counts.oversized)
 		out_number(out, "too-large-for-etcd", counts.oversized);
 	if (counts.mismatched)
@@ -359,6 +360,7 @@ static void put_brief(struct out *out, struct daemon_site *site)
 		out_format(out, "namespaces", "%s", engine_namespaces(site->site->engine));
 	if (counters->conflicts.deletes)
 		out_number(out, "deletions-pending", counters->conflicts.deletes);
+	lost_summary_put(&counters->conflicts, out);
 	if (counters->conflicts.mismatched)
 		out_number(out, "mismatches", counters->conflicts.mismatched);
 	if (counters->conflicts.oversized)

@@ -50,6 +50,7 @@ static void read_row(struct fleet_site *site, const json_t *row)
 	site->has_other_hash = object_json_is(row, "roots", "DIFFERENT");
 	site->has_too_large_key = json_object_get(row, "too-large-for-peer");
 	held_summary_read(row, &site->holds);
+	lost_summary_read(row, &site->lost);
 	read_health(site, row);
 	if (!site->is_linked_elsewhere)
 		return;

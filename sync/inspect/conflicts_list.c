@@ -4,6 +4,7 @@
 #include "sync/core/engine/gate/ignore.h"
 #include "sync/inspect/internal.h"
 
+#include "sync/core/ledger/lost_edits.h"
 #include "sync/core/ledger/mismatch_record.h"
 #include "sync/core/ledger/siblings.h"
 #include "sync/inspect/journal_repeats.h"
@@ -25,6 +26,7 @@ struct listing {
 	uint8_t ended_at[REVISION_BYTES];
 	struct journal_repeats repeats;
 	struct bytes first_name; /* of the journal entry with which the page begins */
+	struct lost_table lost;
 };
 
 /* --- what is wanted --------------------------------------------------------------------------- */
@@ -121,7 +123,7 @@ static void tell_siblings(struct listing *listing, const struct key_report *repo
 	struct reply *reply = listing->reply;
 	struct out *out = &reply->out;
 	struct summary summary = {json_array(), json_array(), json_array(), 0, 0};
-	bool open = choices_conflict(choices);
+	bool open = choices_conflict(choices) && !lost_edits_release(report->key).size;
 
 	if (choices->uids > 1)
 		sum_up_objects(reply, report, choices, &summary);
@@ -162,6 +164,46 @@ static bool visit_siblings(void *context, struct bytes key, struct bytes value)
 		return false;
 	tell_siblings(listing, &report, &choices);
 	return true;
+}
+
+/* --- Helm releases ---------------------------------------------------------------------------- */
+
+/* The entry of a release stands for the conflicts and the superseded values of all its records. */
+static bool is_of_listed_release(const struct listing *listing, struct bytes key)
+{
+	return lost_edits_release(key).size &&
+	       lost_table_first(&listing->lost, lost_edits_key(key), LOST_ENDED);
+}
+
+static void tell_release(struct listing *listing, const struct lost_entry *entry)
+{
+	struct bytes release = lost_edits_release(entry->key);
+	struct out *out = &listing->reply->out;
+
+	begin_entry(listing);
+	out_bytes(out, "state", BYTES_LITERAL("open"));
+	out_bytes(out, "key", reply_key_text(listing->reply, entry->key));
+	out_begin_list(out, "columns");
+	out_format(out, NULL, "(Helm release %s)", reply_word(listing->reply, PLAIN_WORD, release));
+	out_end(out);
+	out_bytes(out, "release", release);
+	out_time(out, "since", entry->since_ms);
+	out_format(out, "why", "%s.", CONFLICTS_HELM_ADVICE);
+	out_end(out);
+}
+
+/* They begin the first page, and do not count for its limit.  The table has few of them. */
+static void list_releases(struct listing *listing)
+{
+	for (size_t i = 0; !listing->reply->question.from && i < listing->lost.count; i++) {
+		const struct lost_entry *entry = &listing->lost.entries[i];
+
+		if (lost_edits_release(entry->key).size &&
+		    reply_wants(listing->reply, entry->key) &&
+		    entry == lost_table_first(&listing->lost, entry->key, LOST_LISTED))
+			tell_release(listing, entry);
+	}
+	listing->told = 0;
 }
 
 /* --- held, closed ----------------------------------------------------------------------------- */
@@ -283,7 +325,8 @@ static bool visit_closed(void *context, struct bytes name, struct bytes value)
 	if (!has_room(listing, bytes_of_string(id)))
 		return false;
 	if (reply_wants(reply, closed.key) &&
-	    (reply->question.all || !column_is_account(&closed.id)))
+	    (reply->question.all ||
+	     (!column_is_account(&closed.id) && !is_of_listed_release(listing, closed.key))))
 		tell_closed(listing, name, id, &closed);
 	return true;
 }
@@ -352,6 +395,9 @@ static void list(struct reply *reply, const char *name, bool held_only)
 
 	arena_init(&listing.arena, KEY_ARENA_BYTES);
 	out_begin_list(&reply->out, name);
+	if (!held_only && !reply_error(reply, lost_table_read(&reply->inspect->reader,
+							      &reply->arena, &listing.lost)))
+		list_releases(&listing);
 	if (!held_only)
 		list_keys(&listing, RECORD_SIBLINGS, "", visit_siblings);
 	list_keys(&listing, RECORD_HELD, "held:", visit_held);

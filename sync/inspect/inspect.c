@@ -12,6 +12,7 @@ static const struct inspect_action actions[] = {
 	[QUESTION_EXPLAIN] = {"explain", conflicts_explain},
 	[QUESTION_RESOLVE] = {"resolve", conflicts_resolve},
 	[QUESTION_RESTORE] = {"restore journal entry", conflicts_restore},
+	[QUESTION_ACKNOWLEDGE] = {"acknowledge", conflicts_acknowledge},
 	[QUESTION_PENDING] = {"list pending changes", pending_list},
 	[QUESTION_PENDING_DIFF] = {"show the pending change to", pending_diff},
 	[QUESTION_APPROVE] = {"approve", pending_approve},

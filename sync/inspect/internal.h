@@ -79,6 +79,8 @@ void reply_out_column(struct reply *reply, const char *name, const struct column
 
 /* Gives the decision to the engine; the answer is what is in `out` when it is done. */
 void reply_decide(struct reply *reply, const struct decision *decision);
+/* The callback of a decision, whose context is the reply. */
+void reply_decided(void *context, enum err e);
 /* What a decision's callback calls in the end. */
 void reply_give(struct reply *reply);
 
@@ -141,6 +143,13 @@ const char *conflicts_loss_of_taking(struct reply *reply, const struct key_repor
 bool conflicts_is_ambiguous(struct reply *reply, const struct key_report *report,
 			    const struct choices *choices, const char *name);
 void conflicts_restore(struct reply *reply);
+void conflicts_acknowledge(struct reply *reply);
+/* Ends the warning about a key for a command that has nothing else to write. */
+void conflicts_acknowledge_key(struct reply *reply, struct bytes key);
+#define CONFLICTS_HELM_ADVICE \
+	"Both sides have changed this Helm release, so its newest record may not describe its " \
+	"objects. Run `helm upgrade` at one side with all intended values, and without " \
+	"--reuse-values"
 void pending_list(struct reply *reply);
 void pending_diff(struct reply *reply);
 void pending_approve(struct reply *reply);

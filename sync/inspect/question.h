@@ -13,6 +13,7 @@ enum question_action {
 	QUESTION_EXPLAIN,      /* conflicts explain KEY */
 	QUESTION_RESOLVE,      /* conflicts resolve KEY */
 	QUESTION_RESTORE,      /* conflicts restore ID */
+	QUESTION_ACKNOWLEDGE,  /* conflicts acknowledge [KEY] */
 	QUESTION_PENDING,      /* pending list */
 	QUESTION_PENDING_DIFF, /* pending diff KEY */
 	QUESTION_APPROVE,      /* pending approve [KEY] */

@@ -2,6 +2,7 @@
 /* reply.c - what all commands share: names of keys and sites, errors, and sending the reply. */
 #include "shim/base/slice.h"
 #include "sync/core/ledger/divergence_write.h"
+#include "sync/core/ledger/lost_edits.h"
 #include "sync/core/rules/kind.h"
 #include "sync/inspect/internal.h"
 #include "sync/inspect/rules_verbs.h"
@@ -228,6 +229,15 @@ bool reply_find(struct reply *reply, struct key_report *ret_report)
 
 void reply_no_key(struct reply *reply)
 {
+	struct bytes key = bytes_of_string(reply->question.subject ? reply->question.subject : "");
+
+	if (lost_edits_release(key).size && lost_edits_key(key).size == key.size) {
+		reply_fail(reply,
+			   "Append .vREVISION to name one of its records. `helm upgrade` with all "
+			   "intended values ends the conflict of a release",
+			   "that is a Helm release, not an object");
+		return;
+	}
 	reply_fail(reply,
 		   "Write the key as resource/namespace/name, as `kedge conflicts list` does",
 		   "there is no such key");
@@ -309,7 +319,7 @@ void reply_out_column(struct reply *reply, const char *name, const struct column
 
 /* --- decisions -------------------------------------------------------------------------------- */
 
-static void decided(void *context, enum err e)
+void reply_decided(void *context, enum err e)
 {
 	struct reply *reply = context;
 
@@ -333,8 +343,8 @@ void reply_decide(struct reply *reply, const struct decision *decision)
 		return;
 	}
 	reply->waits = true;
-	e = config->decide ? config->decide(config->context, decision, decided, reply)
-			   : engine_decide(config->engine, decision, decided, reply);
+	e = config->decide ? config->decide(config->context, decision, reply_decided, reply)
+			   : engine_decide(config->engine, decision, reply_decided, reply);
 	if (reply_error(reply, e))
 		reply->waits = false;
 }

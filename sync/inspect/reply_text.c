@@ -101,6 +101,19 @@ static const struct text_column hub_columns[] = {
 	{0},
 };
 
+/* The table has no column for the remedy of a Helm release. */
+static void add_release_note(json_t *answer)
+{
+	json_t *row;
+	size_t i;
+
+	json_array_foreach(json_object_get(answer, "conflicts"), i, row)
+	{
+		if (json_object_get(row, "release"))
+			json_object_set(answer, "helm", json_object_get(row, "why"));
+	}
+}
+
 void inspect_to_text(struct out *out, bool has_all_sites)
 {
 	size_t first = has_all_sites ? 0 : 1;
@@ -113,6 +126,7 @@ void inspect_to_text(struct out *out, bool has_all_sites)
 		{0},
 	};
 
+	add_release_note(out->open[0]);
 	/* A conflict between two whole objects has no list of fields. */
 	if (!out->err && !json_array_size(json_object_get(out->open[0], "columns")))
 		json_object_del(out->open[0], "columns");

@@ -141,6 +141,7 @@ static void restore_column(struct restoring *restoring)
 	}
 	if (!e && bytes_equal(value, restoring->report.value)) {
 		tell(restoring, "The object has this value already; nothing was written.");
+		conflicts_acknowledge_key(reply, closed->key);
 		return;
 	}
 	if (!e)

@@ -13,11 +13,13 @@
 
 /* --- health ----------------------------------------------------------------------------------- */
 
-/* A good release may detect more, or change a default.  The load of an upgrade slows the disk. */
+/* A good release may detect more, or change a default.  The load of an upgrade slows the disk.
+ * A lost edit is an hour old when it becomes a problem. */
 static bool is_comparable(enum problem_id id)
 {
 	return id != PROBLEM_NOTICE && id != PROBLEM_MACHINE_CHECK &&
-	       id != PROBLEM_PAIR_SETTING_MISMATCH && id != PROBLEM_DISK_SLOW;
+	       id != PROBLEM_PAIR_SETTING_MISMATCH && id != PROBLEM_DISK_SLOW &&
+	       id != PROBLEM_EDIT_LOST;
 }
 
 static void read_problems(const json_t *list, char names[UPGRADE_TEXT_BYTES])

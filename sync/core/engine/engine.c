@@ -4,6 +4,7 @@
 #include "sync/core/engine/apply/overlay.h"
 #include "sync/core/engine/attach.h"
 #include "sync/core/engine/decision/held_reporter.h"
+#include "sync/core/engine/decision/lost_edit_sync.h"
 #include "sync/core/engine/decision/site_holds.h"
 #include "sync/core/engine/gate/after_cut.h"
 #include "sync/core/engine/gate/reads.h"
@@ -179,6 +180,7 @@ void engine_tick(struct engine *engine)
 		review_tick(engine);
 	complete_tick(engine);
 	site_holds_tick(engine);
+	lost_edit_sync_tick(engine);
 	list_for_each (node, &engine->peers)
 		tick_peer(container_of(node, struct engine_peer, node), now_ms);
 	engine_pump(engine);

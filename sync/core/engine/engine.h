@@ -28,6 +28,7 @@
 #include "shim/store/store.h"
 #include "shim/store/sync.h"
 #include "sync/core/causal/vector.h"
+#include "sync/core/engine/conflict_counts.h"
 #include "sync/core/engine/notice.h"
 #include "sync/core/ledger/config.h"
 #include "sync/core/message/message.h"
@@ -230,17 +231,6 @@ bool engine_has(const struct engine *engine, enum group group, const struct vect
 enum err engine_wait(struct engine *engine, enum group group, const struct vector *token,
 		     int64_t deadline_ms, void (*on_done)(void *context, enum err e),
 		     void *context);
-
-struct conflict_counts {
-	int64_t open;	    /* keys with siblings that somebody should look at */
-	int64_t quiet;	    /* ... that nobody needs to */
-	int64_t held;	    /* keys that are merged and not shown */
-	int64_t deletes;    /* ... of them those that wait because deleting them takes much along */
-	int64_t oversized;  /* ... and those that are too large for the hub's etcd */
-	int64_t unsendable; /* ... and those whose value at the hub is too large to be sent */
-	int64_t mismatched; /* ... and those that differ at the peer because of damage */
-	uint64_t closed;    /* siblings that went to the journal since the start */
-};
 
 /* Counts records, 1 us each, when some were written since it was asked last. */
 enum err engine_conflicts(struct engine *engine, struct conflict_counts *ret_counts);

@@ -116,6 +116,7 @@ struct engine {
 	uint64_t counts_at;  /* the stamper's notes_changed, before it was counted ... */
 	int64_t counts_lack; /* ... and a client's write that noted some, not readable then; or 0 */
 	struct conflict_counts counts;
+	int64_t lost_edits_due_ms;	     /* lost_edit_sync.h */
 	struct site_holds *site_holds;	     /* at a hub, or NULL */
 	struct held_reporter *held_reporter; /* at a site, or NULL */
 };
@@ -184,6 +185,10 @@ struct engine_peer {
 		struct buffer text;
 		bool is_due, is_saving;
 	} local_rules;
+	struct {		 /* lost_edit_sync.h */
+		uint64_t digest; /* of the table that the peer has sent or received last */
+		struct buffer received;
+	} lost_edits;
 	struct peer_status status;
 };
 

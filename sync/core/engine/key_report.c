@@ -5,9 +5,12 @@
 #include "sync/core/engine/gate/ignore.h"
 #include "sync/core/engine/internal.h"
 #include "sync/core/ledger/combination.h"
+#include "sync/core/ledger/lost_edits.h"
 #include "sync/core/ledger/mismatch_record.h"
 #include "sync/core/ledger/siblings.h"
 #include "sync/core/ledger/unsendable.h"
+
+#include <stdio.h>
 
 enum err engine_scope(const struct engine *engine, struct scope **ret_scope)
 {
@@ -102,16 +105,72 @@ enum err engine_records(struct space_reader *reader, enum record_kind kind, stru
 
 /* --- how many --------------------------------------------------------------------------------- */
 
-static bool count_siblings(void *context, struct bytes name, struct bytes value)
-{
-	struct conflict_counts *counts = context;
+struct conflict_counter {
+	struct conflict_counts *counts;
+	struct lost_table table;
+	struct bytes registry;
+};
 
-	(void)name;
-	if (value.size && value.data[0] == SIBLINGS_OPEN)
-		counts->open++;
+static void count_loss(struct conflict_counter *counter, struct bytes key, int64_t since_ms,
+		       bool is_counted)
+{
+	struct lost_summary *lost = &counter->counts->lost;
+	size_t skipped = counter->registry.size;
+
+	lost->count += is_counted;
+	if (lost->key[0] && lost->since_ms <= since_ms)
+		return;
+	if (key.size <= skipped || memcmp(key.data, counter->registry.data, skipped) != 0)
+		skipped = 0;
+	lost->since_ms = since_ms;
+	snprintf(lost->key, sizeof(lost->key), "%.*s", (int)(key.size - skipped),
+		 (const char *)key.data + skipped);
+}
+
+static bool count_siblings(void *context, struct bytes key, struct bytes value)
+{
+	struct conflict_counter *counter = context;
+	struct siblings_record record = siblings_decode(value);
+
+	if (record.kind == SIBLINGS_OPEN)
+		counter->counts->open++;
 	else
-		counts->quiet++;
+		counter->counts->quiet++;
+	counter->counts->unreviewed += record.is_outdated || record.awaits_winner;
+	if (!lost_table_acknowledges(&counter->table, key, &record.loss))
+		count_loss(counter, key, record.loss.since_ms,
+			   !lost_table_first(&counter->table, key, LOST_WARNS));
 	return true;
+}
+
+static enum err count_conflicts(struct engine *engine, struct conflict_counts *counts)
+{
+	struct conflict_counter counter = {counts,
+					   .registry = rules_registry(engine->config.ledger.rules)};
+	const struct lost_table *table = &counter.table;
+	struct bytes value;
+	struct arena arena;
+	enum err e;
+
+	arena_init(&arena, LOST_ARENA_BYTES);
+	e = lost_table_read_bytes(&engine->reader, &arena, &value);
+	if (!e && value.size)
+		e = lost_table_decode(value, &arena, &counter.table);
+	counts->lost_digest = lost_table_digest(value);
+	for (size_t i = 0; i < table->count; i++) {
+		const struct lost_entry *entry = &table->entries[i];
+
+		if (entry->phase == LOST_WARNS)
+			count_loss(&counter, entry->key, entry->since_ms,
+				   entry == lost_table_first(table, entry->key, LOST_WARNS));
+		counts->open += lost_edits_release(entry->key).size &&
+				entry == lost_table_first(table, entry->key, LOST_LISTED);
+	}
+	if (!e)
+		e = engine_records(&engine->reader, RECORD_SIBLINGS, bytes_of(NULL, 0),
+				   count_siblings, &counter);
+	arena_fini(&arena);
+	return e;
 }
 
 static bool count_held(void *context, struct bytes name, struct bytes value)
@@ -153,7 +212,7 @@ enum err engine_conflicts(struct engine *engine, struct conflict_counts *ret_cou
 
 	if (!engine->has_counts || engine->counts_at != changes ||
 	    (engine->counts_lack && engine->counts_lack <= head)) {
-		e = records_scan(&engine->reader, RECORD_SIBLINGS, count_siblings, &counts);
+		e = count_conflicts(engine, &counts);
 		if (!e)
 			e = records_scan(&engine->reader, RECORD_HELD, count_held, &counts);
 		if (e)

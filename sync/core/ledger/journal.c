@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/ledger/journal.h"
 
+#include "sync/core/ledger/lost_edits.h"
 #include "sync/core/ledger/stamper.h"
 #include "sync/core/ledger/unseen.h"
 #include "sync/core/merge/choice.h"
@@ -145,9 +146,12 @@ static enum err close_cell(struct closing *closing, const struct birth *birth,
 	for (size_t i = 0; !e && i < cell->count; i++) {
 		const struct sibling *sibling = &cell->siblings[i];
 
-		if (cell_has(kept, &sibling->dot))
+		if (cell_has(kept, &sibling->dot) || was_seen(write, birth, cell, sibling))
 			continue;
-		if (!was_seen(write, birth, cell, sibling))
+		e = lost_edits_note_value(
+			&(struct lost_key){closing->stamper, closing->apply, closing->key},
+			&(struct field_value){birth, &cell->id, sibling}, closing->new);
+		if (!e)
 			e = note(closing->stamper, closing->apply, write->dot.revision,
 				 &(struct journal_entry){
 					 .key = closing->key,

@@ -45,6 +45,7 @@
  *   delivers-since              when a hub on etcd began to deliver APIServices (review_twin.c)
  *   shed                        keys whose conflicting versions were too large (shed_keys.h)
  *   siblings/KEY                there are siblings, and whether somebody should look at them
+ *   lost-edits                  the edits that were lost, and their acknowledgments (lost_table.h)
  *   deleted:REVISION KEY        a deleted object (deleted.h)
  *   journal/REVISION NUMBER     siblings that a write superseded unseen
  *

@@ -7,6 +7,7 @@
 #include "sync/core/ledger/held_record.h"
 #include "sync/core/ledger/journal.h"
 #include "sync/core/ledger/key.h"
+#include "sync/core/ledger/lost_edits.h"
 #include "sync/core/ledger/mismatch_record.h"
 #include "sync/core/ledger/mistakes.h"
 #include "sync/core/ledger/row_meta.h"
@@ -434,6 +435,8 @@ enum err stamper_decide(struct stamper *stamper, struct space_apply *apply,
 		e = note_unacked(&stamping);
 	if (!e)
 		e = note_former_owners(&stamping);
+	if (!e && !closes)
+		e = lost_edits_note_client(stamper, apply, row);
 	if (!e && row->tombstone)
 		e = deleted_namespaces_note(stamper, apply, &stamping.policy.subject.key);
 	if (!e && row->tombstone && row->old_present)

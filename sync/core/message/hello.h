@@ -79,7 +79,8 @@ struct hello {
 	struct bytes hub_addresses;
 	bool merges_nodes; /* This field and the next are described in peer/edit_merging.h. */
 	int64_t written_behind;
-	struct bytes release; /* KEDGE_VERSION; empty up to release 0.7.0 */
+	struct bytes release;	    /* KEDGE_VERSION; empty up to release 0.7.0 */
+	uint64_t lost_edits_digest; /* sync/core/engine/decision/lost_edit_sync.h */
 	/* Sent but never read.  Without them, releases up to 0.7.0 turn these features off. */
 	bool takes_health, tells_gated, takes_segments;
 	bool checks_receipts, shares_held, supports_access;

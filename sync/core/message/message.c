@@ -32,6 +32,7 @@ void message_fini(struct message *message)
 	case MESSAGE_GATED:
 	case MESSAGE_HELD_REPORT:
 	case MESSAGE_HELD_DECISION:
+	case MESSAGE_LOST_EDITS:
 	case MESSAGE_ACCESS:
 	case MESSAGE_KINDS:
 		break;
@@ -59,6 +60,7 @@ const char *message_name(enum message_kind kind)
 		[MESSAGE_HELD_REPORT] = "held_report",
 		[MESSAGE_HELD_DECISION] = "held_decision",
 		[MESSAGE_ACCESS] = "pod_access",
+		[MESSAGE_LOST_EDITS] = "lost_edits",
 	};
 
 	return kind < MESSAGE_KINDS && names[kind] ? names[kind] : "unknown";
@@ -212,6 +214,7 @@ bool message_is_sound(const struct message *message)
 		return held_report_is_sound(&message->as.held_report);
 	case MESSAGE_HELD_DECISION:
 		return held_decision_is_sound(&message->as.held_decision);
+	case MESSAGE_LOST_EDITS:
 	case MESSAGE_ACCESS:
 	case MESSAGE_SESSION_COMPARE:
 	case MESSAGE_SESSION_CLOSE:

@@ -186,6 +186,7 @@ enum message_kind {
 	MESSAGE_HELD_REPORT = 17,
 	MESSAGE_HELD_DECISION,
 	MESSAGE_ACCESS,
+	MESSAGE_LOST_EDITS,
 	MESSAGE_KINDS
 };
 
@@ -210,6 +211,7 @@ struct message {
 		struct held_report held_report;
 		struct held_decision held_decision;
 		struct access_message access;
+		struct bytes lost_edits; /* the table of sync/core/ledger/lost_table.h */
 	} as;
 };
 

@@ -31,6 +31,8 @@ OUTAGE, ALWAYS = ["outage"], ["outage", "connected"]
 Row = collections.namedtuple("Row", "scenario sides links conflicts holds", defaults=[(), ()])
 TABLE = [
     Row(scenarios.helm_upgrade, EITHER, ALWAYS),
+    Row(scenarios.helm_at_both_sides, EITHER, OUTAGE,
+        conflicts=["deployments/NAME/web", "secrets/NAME/sh.helm.release.v1.NAME"]),
     Row(scenarios.helm_uninstall, SITE, OUTAGE),
     Row(scenarios.helm_uninstall, TWIN, OUTAGE, holds=["namespaces/NAME", "*/NAME/*"]),
     Row(scenarios.restart_and_image, EITHER, OUTAGE),
@@ -118,6 +120,12 @@ class Run:
                 self.reported.add(name)
                 self.fail(name, text)
 
+    def check_lost_edits(self):
+        """No controller's write counts as a lost edit, and the remedies have ended all other warnings."""
+        def lost():
+            return {key for user in self.common.users for key in user.lost_edits()}
+        check("no lost edit is left", happens(lambda: not lost(), pause_s=1), lost())
+
     def collect_garbage(self):
         """Proves that the garbage collector has seen all earlier changes, by giving it a Pod without a valid owner."""
         site, owner = self.common.site, {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "none", "uid": "none"}
@@ -137,6 +145,7 @@ class Run:
         self.in_each_case(self.advance)
         self.collect_garbage()
         self.audit()
+        self.check_lost_edits()
         self.in_each_case(Case.require_kept)
         require("the watches last until the end", all(watch.is_alive() for watch in self.cluster.watches))
         for name in self.cases:

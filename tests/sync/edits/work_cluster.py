@@ -62,7 +62,7 @@ class User:
         return self.run(kube_bin() + "/kubectl", words, stdin)
 
     def helm(self, words):
-        self.run(self.helm_program, words)
+        return self.run(self.helm_program, words)
 
     def apply(self, manifest):
         self.kubectl("apply --validate=false -f -", json.dumps(manifest))
@@ -86,6 +86,9 @@ class User:
     def conflicts(self, *states):
         found = self.server.ask("conflicts", "list", "--all", "--limit", "1000")["conflicts"]
         return [entry for entry in found if entry["state"] in states]
+
+    def lost_edits(self):
+        return self.server.ask("conflicts", "acknowledge", "--all", "--dry-run")["keys"]
 
 
 class Case:

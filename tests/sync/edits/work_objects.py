@@ -32,14 +32,15 @@ def write_chart(directory):
         workload(image="{{ .Values.image }}"),
         {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "web"}},
         {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"},
-         "spec": {"selector": {"app": "web"}, "ports": [{"port": 443}]}},
+         "spec": {"selector": {"app": "web"}, "ports": [{"name": "web", "port": "PORT"}]}},
         {"apiVersion": rbac + "/v1", "kind": "ClusterRole", "metadata": {"name": name}},
         *({"apiVersion": "admissionregistration.k8s.io/v1", "kind": "{{ .Values.webhooks }}WebhookConfiguration",
            "metadata": {"name": f"{name}.{number}"}, "webhooks": [webhook]} for number in range(3))]
     (directory / "templates").mkdir(parents=True)
     (directory / "Chart.yaml").write_text("apiVersion: v2\nname: operator\nversion: 1.0.0\n")
     for number, manifest in enumerate(objects):
-        (directory / f"templates/{number}.yaml").write_text(json.dumps(manifest))
+        text = json.dumps(manifest).replace('"PORT"', "{{ .Values.port | default 443 }}")
+        (directory / f"templates/{number}.yaml").write_text(text)
 
 
 def add_node(user, name, pool, **spec):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What users do. Each scenario is a generator: the outage, if it has one, lasts from its first yield to its second."""
+import json
 import re
 import shlex
 
@@ -50,6 +51,26 @@ def helm_upgrade(case):
     case.here.kubectl(f"delete namespace {case.name} --wait=false")
     expect_webhooks(case, 0)
     expect_absent(case, "namespaces", case.name)
+
+
+def helm_at_both_sides(case):
+    """The side that has installed the release wins the image. Only the other side changes the Service."""
+    def state(user):
+        values = json.loads(user.helm(f"get values {case.name} --output json"))
+        return values["image"], user.get("services", "web")["spec"]["ports"][0]["port"]
+
+    release(case, "install", "web:1")
+    expect_pod(case, "web:1")
+    case.keep("deployments")
+    yield
+    case.here.helm(f"upgrade {case.name} ./chart --reuse-values --set image=web:2")
+    case.there.helm(f"upgrade {case.name} ./chart --reuse-values --set image=web:3,port=8443")
+    yield
+    expect_pod(case, "web:2")
+    case.expect("the record has the effective image, and the port stays", state, ("web:2", 8443))
+    case.there.helm(f"upgrade {case.name} ./chart --reuse-values --set image=web:3,port=8443")
+    expect_pod(case, "web:3")
+    case.expect("the next upgrade describes the objects", state, ("web:3", 8443))
 
 
 def helm_uninstall(case):

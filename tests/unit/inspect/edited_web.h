@@ -60,6 +60,11 @@ static inline void expect_combined(void)
 	assert_false(shows(site, WEB, "kedge"));
 	assert_int_equal(count_listed(HUB) + count_listed(BERLIN), 0);
 	assert_int_equal(api.events, api.puts);
+	for (size_t server = HUB; server <= BERLIN; server++) {
+		ask(server, "conflicts acknowledge --all --dry-run --output json");
+		says("\"keys\"");
+		assert_int_equal(count_in("keys"), 0);
+	}
 	finish();
 }
 

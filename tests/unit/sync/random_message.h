@@ -148,6 +148,7 @@ static inline void random_hello(struct arena *arena, struct hello *hello)
 	hello->hub_addresses = bytes_of_string(random_below(2) ? "a:1,b:2" : "");
 	hello->has_local_rules = random_below(2);
 	hello->held_digest = random_number(64);
+	hello->lost_edits_digest = random_number(64);
 	hello->checks_receipts = random_below(2);
 	hello->release = random_run(arena, 0, 20);
 	hello->run = random_number(64);
@@ -400,6 +401,9 @@ static inline void random_message(struct arena *arena, enum message_kind kind,
 	case MESSAGE_ACCESS:
 		random_access(arena, &message->as.access);
 		break;
+	case MESSAGE_LOST_EDITS:
+		message->as.lost_edits = random_run(arena, 0, 200);
+		break;
 	case MESSAGE_KINDS:
 		assert(!"a kind");
 	}
@@ -479,9 +483,9 @@ static inline bool same_hello(const struct hello *a, const struct hello *b)
 	       bytes_equal(a->release, b->release) && a->checks_receipts == b->checks_receipts &&
 	       a->tells_gated == b->tells_gated && a->takes_segments == b->takes_segments &&
 	       a->shares_held == b->shares_held && a->held_digest == b->held_digest &&
-	       a->run == b->run && a->rolls_back == b->rolls_back &&
-	       a->run_before == b->run_before && a->supports_access == b->supports_access &&
-	       a->proofs_from == b->proofs_from &&
+	       a->lost_edits_digest == b->lost_edits_digest && a->run == b->run &&
+	       a->rolls_back == b->rolls_back && a->run_before == b->run_before &&
+	       a->supports_access == b->supports_access && a->proofs_from == b->proofs_from &&
 	       bytes_equal(a->hub_addresses, b->hub_addresses) &&
 	       a->merges_nodes == b->merges_nodes && a->written_behind == b->written_behind &&
 	       a->has_local_rules == b->has_local_rules;
@@ -643,6 +647,8 @@ static inline bool same_message(const struct message *a, const struct message *b
 		return same_held_decision(&a->as.held_decision, &b->as.held_decision);
 	case MESSAGE_ACCESS:
 		return same_access(&a->as.access, &b->as.access);
+	case MESSAGE_LOST_EDITS:
+		return bytes_equal(a->as.lost_edits, b->as.lost_edits);
 	case MESSAGE_KINDS:
 		break;
 	}

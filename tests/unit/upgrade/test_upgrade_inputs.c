@@ -73,6 +73,8 @@ static void only_known_problems_and_a_completed_sync_count(void **unused)
 	struct running_server server;
 
 	(void)unused;
+	json_array_append_new(json_object_get(status, "problems"),
+			      json_pack("{ssss}", "alert", "KedgeEditLost", "severity", "warning"));
 	upgrade_read_server(status, &server);
 	assert_string_equal(server.problems, "KedgeDataDamaged ");
 	assert_false(server.is_hub_in_sync);

@@ -3,6 +3,7 @@
 
 #include "sync/core/engine/internal.h"
 #include "sync/core/ledger/held_record.h"
+#include "sync/core/ledger/lost_edits.h"
 
 struct decide_job {
 	struct job job;
@@ -64,6 +65,14 @@ static enum err put(struct engine *engine, struct space_apply *apply,
 	return e ? e : decide_write(engine, apply, decision, row, false);
 }
 
+static enum err acknowledge(struct engine *engine, struct space_apply *apply,
+			    const struct decision *decision)
+{
+	const struct lost_key key = {engine->stamper, apply, decision->key};
+
+	return decision->is_automatic ? ERR_OK : lost_edits_note_decision(&key);
+}
+
 enum err decide_anew(struct engine *engine, struct space_apply *apply, struct decision *decision)
 {
 	struct apply_row row;
@@ -74,7 +83,8 @@ enum err decide_anew(struct engine *engine, struct space_apply *apply, struct de
 	if (e || row.is_lost)
 		return e ? e : ERR_MALFORMED;
 	decision->value = row.kv.value;
-	return decide_write(engine, apply, decision, &row, !row.live);
+	e = decide_write(engine, apply, decision, &row, !row.live);
+	return e ? e : acknowledge(engine, apply, decision);
 }
 
 enum err decide_value(struct engine *engine, struct open_key *open, struct shown value)
@@ -112,9 +122,10 @@ static enum err run_decide(struct job *base, struct space_apply *apply)
 		return e;
 	if (row.newest_revision != decision->seen)
 		return ERR_AGAIN;
-	return decision->kind == DECISION_PUT
-		       ? put(base->engine, apply, decision, &row, &base->arena)
-		       : decide_write(base->engine, apply, decision, &row, true);
+	e = decision->kind == DECISION_PUT
+		    ? put(base->engine, apply, decision, &row, &base->arena)
+		    : decide_write(base->engine, apply, decision, &row, true);
+	return e ? e : acknowledge(base->engine, apply, decision);
 }
 
 static void answer(struct decide_job *job, enum err e)

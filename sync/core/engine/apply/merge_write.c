@@ -14,6 +14,7 @@
 #include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/journal.h"
 #include "sync/core/ledger/key.h"
+#include "sync/core/ledger/lost_edits.h"
 #include "sync/core/ledger/service_token.h"
 #include "sync/core/ledger/siblings.h"
 
@@ -166,8 +167,12 @@ static enum err note_ended(struct one *one, const struct state *theirs)
 	if (!e && !mistake(&stamper->config, MISTAKE_ONE_JOURNAL))
 		e = journal_superseded(&ending, &merge->peer.site, overflow_unseen(one->entry),
 				       &one->old, &one->merged);
+	if (!e)
+		e = lost_edits_note_merge(&ending, one->entry->unseen, &one->old, &one->merged);
 	ending.by = (struct dot){identity_self(stamper->identity), 0};
 	ending.seen = &one->here;
+	if (!e)
+		e = lost_edits_note_merge(&ending, bytes_of(NULL, 0), theirs, &one->merged);
 	if (!e)
 		e = journal_terminated(&ending, theirs, &one->merged);
 	return e ? e : journal_ended(&ending, theirs, &one->merged);

@@ -9,6 +9,7 @@
  *   | <--------------- answer --------------- |  be compared, or heals itself
  */
 #include "shim/base/version.h"
+#include "sync/core/engine/decision/lost_edit_sync.h"
 #include "sync/core/engine/decision/site_holds.h"
 #include "sync/core/engine/gate/after_cut.h"
 #include "sync/core/engine/gate/gated.h"
@@ -104,6 +105,8 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 	e = is_answer ? proofs_load(peer, &arena, &hello->proofs) : ERR_OK;
 	if (!e)
 		e = edit_merging_write_hello(engine, hello);
+	if (!e)
+		e = lost_edit_sync_write_hello(engine, &arena, hello);
 	if (!e)
 		e = say_vectors(engine, peer, hello);
 	if (e)
@@ -414,6 +417,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	hear_namespaces(peer, hello->namespaces);
 	site_holds_read_hello(peer, hello);
 	site_rules_read_hello(peer, hello);
+	peer->lost_edits.digest = hello->lost_edits_digest;
 	host_fields_read(peer, hello);
 	peer->is_known = true;
 	peer->is_doubted = peer->is_copy = false;
@@ -476,6 +480,7 @@ void peer_end(struct engine_peer *peer)
 	gated_end(peer);
 	vector_fini(&peer->greeting.vector);
 	buffer_fini(&peer->local_rules.text);
+	buffer_fini(&peer->lost_edits.received);
 	free(peer);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* receive.c - a message comes in and goes to whom it concerns. */
 #include "sync/core/engine/decision/held_reporter.h"
+#include "sync/core/engine/decision/lost_edit_sync.h"
 #include "sync/core/engine/decision/site_holds.h"
 #include "sync/core/engine/gate/gated.h"
 #include "sync/core/engine/resync/answer.h"
@@ -40,6 +41,16 @@ static void hear_health(struct engine_peer *peer, const struct health *health)
 	/* A peer with an unfinished reveal does not complete the handshake, and says here why. */
 	if (host->health && peer->is_known && !peer->status.is_displaced)
 		host->health(host->context, peer, health);
+}
+
+static void receive_window_answer(struct engine_peer *peer, const struct message *message)
+{
+	if (!peer->is_ready)
+		return;
+	if (message->kind == MESSAGE_ACK)
+		push_ack(peer, &message->as.ack);
+	else
+		push_retry(peer, &message->as.retry);
 }
 
 static void receive_segment(struct engine_peer *peer, const struct segment *segment)
@@ -101,12 +112,8 @@ void receive_message(struct engine_peer *peer, struct inbound *inbound)
 		pull_window(peer, inbound);
 		break;
 	case MESSAGE_ACK:
-		if (peer->is_ready)
-			push_ack(peer, &message->as.ack);
-		break;
 	case MESSAGE_RETRY:
-		if (peer->is_ready)
-			push_retry(peer, &message->as.retry);
+		receive_window_answer(peer, message);
 		break;
 	case MESSAGE_SESSION_OPEN:
 		answer_open(peer, &message->as.session_open);
@@ -145,6 +152,9 @@ void receive_message(struct engine_peer *peer, struct inbound *inbound)
 		break;
 	case MESSAGE_ACCESS:
 		receive_access(peer, &message->as.access);
+		break;
+	case MESSAGE_LOST_EDITS:
+		lost_edit_sync_receive(peer, message->as.lost_edits);
 		break;
 	case MESSAGE_KINDS:
 		break;
