@@ -2,6 +2,7 @@
 #include "tests/sim/settle.h"
 
 #include "sync/core/engine/decision/held_sets.h"
+#include "sync/core/engine/decision/lost_edit_sync.h"
 #include "sync/core/engine/internal.h"
 #include "sync/core/engine/peer/twin_state.h"
 #include "tests/sim/clients.h"
@@ -51,7 +52,8 @@ static bool is_silent(const struct world *world)
 	for (unsigned i = 0; i < world->site_count; i++) {
 		const struct sim_site *site = world->sites[i];
 
-		if (!site_is_ready(site) || site->waiting_count || !engine_is_silent(site->engine))
+		if (!site_is_ready(site) || site->waiting_count ||
+		    !engine_is_silent(site->engine) || lost_edit_sync_is_busy(site->engine))
 			return false;
 	}
 	for (unsigned i = 0; i < 2 * world->link_count; i++)

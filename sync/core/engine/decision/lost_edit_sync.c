@@ -106,13 +106,18 @@ static enum err send_table(struct engine_peer *peer)
 	return e;
 }
 
+static bool takes_tables(const struct engine_peer *peer)
+{
+	return peer->is_ready && peer->is_answered && peer->lost_edits.digest;
+}
+
 /* A received table is merged first, which usually makes the answer needless. */
 static enum err exchange(struct engine_peer *peer, uint64_t digest)
 {
 	struct buffer *received = &peer->lost_edits.received;
 	enum err e;
 
-	if (!peer->is_ready || !peer->is_answered || !peer->lost_edits.digest)
+	if (!takes_tables(peer))
 		return ERR_OK;
 	if (!received->size)
 		return peer->lost_edits.digest == digest ? ERR_OK : send_table(peer);
@@ -141,4 +146,19 @@ void lost_edit_sync_tick(struct engine *engine)
 		conflict_review_start(engine);
 	if (err_is_fault(e))
 		engine_die(engine, e);
+}
+
+bool lost_edit_sync_is_busy(const struct engine *engine)
+{
+	bool is_counted = engine->has_counts && !engine->counts_lack &&
+			  engine->counts_at == atomic_load(&engine->stamper->notes_changed);
+
+	list_for_each (node, &engine->peers) {
+		const struct engine_peer *peer = container_of(node, struct engine_peer, node);
+
+		if (takes_tables(peer) && (!is_counted || peer->lost_edits.received.size ||
+					   peer->lost_edits.digest != engine->counts.lost_digest))
+			return true;
+	}
+	return false;
 }

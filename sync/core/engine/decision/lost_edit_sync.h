@@ -22,5 +22,7 @@ enum err lost_edit_sync_write_hello(struct engine *engine, struct arena *arena,
 void lost_edit_sync_receive(struct engine_peer *peer, struct bytes table);
 /* Also starts the jobs of conflict_review.h. */
 void lost_edit_sync_tick(struct engine *engine);
+/* Whether a table may have to be sent or merged at a later tick. */
+bool lost_edit_sync_is_busy(const struct engine *engine);
 
 #endif
