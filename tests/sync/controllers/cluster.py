@@ -46,6 +46,7 @@ class Cluster:
         for api in self.at_site, self.at_twin:
             eventually(f"the {api.name} serves Widgets", lambda: api.request("GET", path("Widget"), tolerated=[404]))
         self.restart_controllers()
+        self.site.await_credential()
         self.populate()
 
     def populate(self):

@@ -13,8 +13,9 @@ from api import Api
 from checks import Skipped, eventually, require
 from machines import ROOT, Machine
 
+SIGNERS = "certificatesigningrequest-signing", "root-ca-certificate-publisher"  # kedge's credential needs them.
 CONTROLLERS = ("garbage-collector", "statefulset", "deployment", "replicaset", "job", "persistentvolume-binder",
-               "persistentvolume-protection", "persistentvolumeclaim-protection")
+               "persistentvolume-protection", "persistentvolumeclaim-protection", *SIGNERS)
 AUDIT_POLICY = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "omitStages": ["RequestReceived"], "rules": [
     {"level": "None", "users": ["system:apiserver"]},
     {"level": "None", "resources": [{"group": group, "resources": ["events"]} for group in ("", "events.k8s.io")]},
@@ -88,6 +89,12 @@ class SiteApiServer(Machine):
         require(f"the site's API server starts: {done.stderr}", done.returncode == 0)
         return Api("site", self.address, self.directory / "pki")
 
+    def signing_flags(self):
+        """The flags with which a controller manager signs client certificates for this server."""
+        pki = self.directory / "pki"
+        return (f"--cluster-signing-cert-file={pki}/ca.crt", f"--cluster-signing-key-file={pki}/ca.key",
+                f"--root-ca-file={pki}/ca.crt")
+
     def kill(self):
         pid_file = self.directory / "apiserver.pid"
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
@@ -105,10 +112,10 @@ class SiteApiServer(Machine):
 
 
 class TwinApiServer(Program):
-    def start(self, store):
+    def start(self, store, ranges=("--service-cluster-ip-range", "10.0.0.0/25")):
         self.spawn(self.program, "twin", "shop", "--serve", "--dir", self.directory, "--address", self.address,
                    "--endpoints", "http://" + store, "--kube-apiserver", kube_bin() + "/kube-apiserver",
-                   "--service-cluster-ip-range", "10.0.0.0/25", "--kube-apiserver-arg", NO_COMPACTION)
+                   *ranges, "--kube-apiserver-arg", NO_COMPACTION)
         eventually("the twin's API server starts", lambda: "the API server is ready" in self.log.read_text())
         return Api("twin", self.address, self.directory)
 
@@ -120,4 +127,4 @@ class ControllerManager(Program):
         self.spawn(kube_bin() + "/kube-controller-manager", "--kubeconfig", api_server.directory / "pki/admin.conf",
                    "--controllers", ",".join(name + "-controller" for name in self.names), "--leader-elect=false",
                    "--secure-port=0", "--kube-api-qps=500", "--kube-api-burst=1000", "--pvclaimbinder-sync-period=2s",
-                   "--flex-volume-plugin-dir", self.directory)
+                   "--flex-volume-plugin-dir", self.directory, *api_server.signing_flags())

@@ -66,6 +66,12 @@ class Store:
     def is_in_sync(self):
         return self.link_status().get("state") == "even"
 
+    def has_credential(self):
+        return status(self.server).get("api-credential") == "ready"
+
+    def await_credential(self):
+        eventually("the site has a credential for its API server", self.has_credential)
+
 
 class SqliteHub(Store):
     PREFIX = TWIN

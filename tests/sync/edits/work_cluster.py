@@ -143,6 +143,7 @@ class Cluster:
         self.start_controllers()
         eventually("the site is in sync", self.site.is_in_sync)
         self.twin_server.start(self.hub.server.address)
+        self.site.await_credential()
         for watch in self.watches:
             watch.start()
 
@@ -152,7 +153,8 @@ class Cluster:
         flags = kubeconfig, "--leader-elect=false", "--secure-port=0", "--kube-api-qps=500", "--kube-api-burst=1000"
         manager = Program(self.machines, "controllers")
         manager.spawn(kube_bin() + "/kube-controller-manager", *flags, "--node-monitor-grace-period=1h",
-                      "--pvclaimbinder-sync-period=2s", "--flex-volume-plugin-dir", manager.directory)
+                      "--pvclaimbinder-sync-period=2s", "--flex-volume-plugin-dir", manager.directory,
+                      *self.api_server.signing_flags())
         Program(self.machines, "scheduler").spawn(kube_bin() + "/kube-scheduler", *flags)
         Program(self.machines, "kwok").spawn(kwok + "/kwok", kubeconfig, "--manage-all-nodes=true",
                                              "--node-lease-duration-seconds=40", f"--config={kwok}/stages.yaml")
