@@ -27,6 +27,7 @@ class Cluster:
         self.link, self.gate_rules = Proxy(machines, "link"), machines.directory / "rules.yaml"
         self.api_server, self.signer = SiteApiServer(machines, "apiserver"), ControllerManager(machines, "signer")
         self.signer.names = SIGNERS
+        self.keys = {}  # of the objects that have had a conflict, by their names
         self.gate_rules.write_text("profile: twin\ngates:\n  on-reconnect: hold\n")
         self.site.server.flags = self.site_flags = ["--sync-events"]
         self.hub.start()
@@ -130,6 +131,11 @@ class Cluster:
             list(pool.map(write, [LOG_REVISIONS // 32 + 64] * 32))
         self.hub.server.call("kv/compaction", revision=self.hub.server.revision(), physical=True)
 
+    def explain(self, name):
+        """Returns the site's reason for not combining the versions of an object."""
+        lines = self.site.server.command("conflicts", "explain", self.keys.get(name, name)).stdout.splitlines()
+        return next((line.strip() for line in lines if "not-combined" in line), "the site gives no reason")
+
     def conflicts(self, store):
         """Returns the states of the entries of `kedge conflicts list`, by the names of their objects."""
         found, words = collections.defaultdict(set), []
@@ -137,7 +143,9 @@ class Cluster:
             flags = ["--site", "shop"] if store is self.hub else []
             page = store.server.ask("conflicts", "list", "--limit", "1000", *flags, *words)
             for entry in page["conflicts"]:
-                found[entry["key"].split("/")[-1]].add(entry["state"])
+                name = entry["key"].split("/")[-1]
+                found[name].add(entry["state"])
+                self.keys[name] = entry["key"]
             if "more" not in page:
                 return found
             words = [word.strip("'") for word in page["more"].split()]

@@ -240,6 +240,7 @@ GROUPS = [
         "more-pods": patch("spec hard pods", "20"),
         "more-cpu": patch("spec hard requests.cpu", "8"),
         "unlimit-memory": edit(drop("spec hard requests.memory")),
+        "operator-cpu": operator(put("spec hard requests.cpu", "6")),
         "apply-limit": apply(put("spec hard limits.memory", "16Gi")),
         "status": status("kube-controller-manager", used={"pods": "3"})}),
     (["LimitRange"], {
@@ -321,6 +322,7 @@ FIXED = [
     ("Deployment", "server-side", "apply-env", "apply-image"),
     ("Deployment", "cleared", "image", "restart"),
     ("NodePortService", "server-side", "add-port", "target-port"),
+    ("ResourceQuota", "create", "more-pods", "operator-cpu"),
     ("Database", "server-side", "lower-max", "raise-min"),
 ]
 

@@ -158,6 +158,8 @@ class Judge:
             faults[name] = [*side_faults(site[name], twin[name]), *self.validity_faults(site[name]),
                             *kind_faults(run, name, site[name]), *self.merge_faults(variant, case, found, states),
                             *flicker_faults(oracle.effects[case.edits["site"]], found, versions[name])]
+            if name in combined and not is_merged:
+                faults[name].append(cluster.explain(site[name].name))
             if variant != "old-site":
                 faults[name] += self.owner_faults(case, site[name].value, is_merged and oracle.needs_combination())
             if oracle.commutes and case.pair.first != case.pair.second:
