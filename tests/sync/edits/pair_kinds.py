@@ -118,7 +118,7 @@ KINDS = {
         "maxReplicas": 6, "metrics": [utilization("cpu", 70)]}}, ("spec minReplicas",)),
     BUDGET: Kind("policy/v1", {"spec": {"selector": SELECTOR, "minAvailable": 1}}, ("spec minAvailable",)),
     "ResourceQuota": Kind("v1", {"spec": {"hard": {"pods": "10", "requests.cpu": "4", "requests.memory": "8Gi"}}},
-                          ("spec hard pods",)),
+                          ("spec hard pods", "spec hard requests.cpu")),
     "LimitRange": Kind("v1", {"spec": {"limits": [{
         "type": "Container", "default": {"memory": "512Mi"}, "defaultRequest": {"memory": "128Mi"}}]}}),
     "ServiceAccount": Kind("v1", {"imagePullSecrets": [{"name": "registry"}], "secrets": [{"name": "token"}]},
