@@ -142,7 +142,8 @@ class Handle:
         metadata = {key: value for key, value in self.value["metadata"].items() if ("metadata", key) not in IGNORED}
         duplicate = self.named(self.value | {"metadata": metadata}, "-copy")
         if duplicate["kind"] == "Service":
-            del duplicate["spec"]["clusterIP"], duplicate["spec"]["clusterIPs"]
+            for name in "clusterIP", "clusterIPs", "healthCheckNodePort":
+                duplicate["spec"].pop(name, None)
             for port in duplicate["spec"]["ports"]:
                 port.pop("nodePort", None)
         elif self.kind == "Job":

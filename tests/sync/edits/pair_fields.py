@@ -10,7 +10,7 @@ IGNORED = {("metadata", name) for name in ("name", "namespace", "uid", "resource
                                            "generation", "managedFields")}
 IGNORED |= {("metadata", "annotations", TEMPLATE_GENERATION), ("apiVersion",), ("kind",), ("spec", "group")}
 # The API server chooses the values of these fields for each object, so only their presence is compared.
-GENERATED = {"clusterIP", "clusterIPs", "nodePort", "controller-uid", "job-name",
+GENERATED = {"clusterIP", "clusterIPs", "nodePort", "healthCheckNodePort", "controller-uid", "job-name",
              "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name"}
 # The field that identifies an element of each list. Only some of these lists have a meaningful order.
 ORDERED = dict.fromkeys(["containers", "initContainers", "env", "webhooks"], "name")

@@ -116,7 +116,8 @@ class Judge:
         """`states` has those of the object's conflicts, at the site and at the hub."""
         oracle, is_open = self.oracle(case), ["open" in each for each in states]
         is_listed = any(states) if variant.startswith("old") else all(is_open)
-        if is_open[0] != is_open[1]:
+        # Release 0.7.0 does not list the removal of a field.
+        if is_open[0] != is_open[1] and not (variant.startswith("old") and oracle.removed_fields()):
             yield f"only the {'site' if is_open[0] else 'hub'} lists an open conflict"
         if any("held" in each for each in states):
             yield "a change is held"
