@@ -18,6 +18,8 @@ def locate(value, path):
     parent, key = [value], 0
     for word in path.replace("POD", pod).split():
         parent = parent[key] if isinstance(parent, list) else parent.setdefault(key, {})
+        if parent is None:  # A Role without rules has `rules: null`.
+            raise Rejected(f"there is no {word} in {path}")
         if "=" in word:
             field, wanted = word.split("=")
             key = next((index for index, each in enumerate(parent) if str(each[field]) == wanted), None)
@@ -47,8 +49,8 @@ def add(path, element):
     """Appends an element, unless the list has it."""
     def change(value):
         parent, key = locate(value, path)
-        if element not in parent.setdefault(key, []):
-            parent[key].append(copy.deepcopy(element))
+        elements = parent.get(key) or []
+        parent[key] = elements if element in elements else [*elements, copy.deepcopy(element)]
     return change
 
 
