@@ -109,28 +109,76 @@ static bool unite_sets(struct work *work, const struct format *format, struct by
 	return put_fields(work, format, &all, set);
 }
 
-/* The set has no bytes afterwards if it has no member left. */
-static bool subtract_sets(struct work *work, const struct format *format, struct bytes *set,
-			  struct bytes other)
+static bool has_keys(const json_t *element, json_t *keys)
 {
-	struct items own = {0}, taken = {0};
+	const char *name;
+	json_t *value;
+
+	json_object_foreach(keys, name, value) if (!json_equal(json_object_get(element, name),
+							       value)) return false;
+	return true;
+}
+
+/* Returns the part of `value` that a member of a set names, or NULL.  The name is "f:" and a field,
+ * "k:" and the keys of an element, or "v:" and an element. */
+static const json_t *find_part(const struct format *format, const json_t *value, struct bytes name)
+{
+	json_t *label = format == &format_json ? json_loadb((const char *)name.data - 1,
+							    name.size + 2, JSON_DECODE_ANY, NULL)
+					       : json_stringn((const char *)name.data, name.size);
+	const char *text = json_string_length(label) >= 2 ? json_string_value(label) : "??";
+	json_t *wanted = *text == 'f' ? NULL : json_loads(text + 2, JSON_DECODE_ANY, NULL);
+	const json_t *found = *text == 'f' ? json_object_get(value, text + 2) : NULL;
+
+	for (size_t i = 0; wanted && !found && i < json_array_size(value); i++) {
+		const json_t *element = json_array_get(value, i);
+
+		if (*text == 'k' ? has_keys(element, wanted) : json_equal(element, wanted))
+			found = element;
+	}
+	json_decref(wanted);
+	json_decref(label);
+	return found;
+}
+
+struct set_change {
+	enum { SET_UNITE, SET_SUBTRACT, SET_PRUNE } operation;
+	struct bytes other;  /* It has no bytes if it has no member. */
+	const json_t *value; /* that the set describes, for SET_PRUNE; NULL if it does not exist */
+};
+
+/* Removes members from a set, which has no bytes afterwards if none is left. */
+static bool filter_set(struct work *work, const struct format *format, struct bytes *set,
+		       const struct set_change *change)
+{
+	const bool prunes = change->operation == SET_PRUNE;
+	struct items own = {0}, other = {0};
 	size_t count = 0, at = 0;
 
-	if (!add_children(work, format, *set, &own) || !add_children(work, format, other, &taken))
+	if (!add_children(work, format, *set, &own) ||
+	    (change->other.size && !add_children(work, format, change->other, &other)))
 		return false;
 	qsort_r(own.list, own.count, sizeof(*own.list), compare_fields, (void *)format);
-	qsort_r(taken.list, taken.count, sizeof(*taken.list), compare_fields, (void *)format);
+	if (other.count)
+		qsort_r(other.list, other.count, sizeof(*other.list), compare_fields,
+			(void *)format);
 	for (size_t i = 0; i < own.count; i++) {
+		struct set_change inner = {.operation = change->operation};
 		struct item child = own.list[i];
-		bool is_taken;
 
-		while (at < taken.count && format->compare_fields(&taken.list[at], &child) < 0)
+		while (at < other.count && format->compare_fields(&other.list[at], &child) < 0)
 			at++;
-		is_taken = at < taken.count && bytes_equal(taken.list[at].name, child.name);
-		if (is_taken && slice_is(child.name, "."))
+		if (at < other.count && bytes_equal(other.list[at].name, child.name))
+			inner.other = other.list[at].value;
+		if (slice_is(child.name, ".")) {
+			if (prunes ? change->value || inner.other.size : !inner.other.size)
+				own.list[count++] = child;
 			continue;
-		if (is_taken && (!subtract_sets(work, format, &child.value, taken.list[at].value) ||
-				 (child.value.size && !put_field(work, format, &child))))
+		}
+		inner.value = prunes ? find_part(format, change->value, child.name) : NULL;
+		if ((prunes ? !bytes_equal(child.value, inner.other) : inner.other.size) &&
+		    (!filter_set(work, format, &child.value, &inner) ||
+		     (child.value.size && !put_field(work, format, &child))))
 			return false;
 		if (child.value.size)
 			own.list[count++] = child;
@@ -141,9 +189,6 @@ static bool subtract_sets(struct work *work, const struct format *format, struct
 }
 
 /* --- entries ---------------------------------------------------------------------------------- */
-
-typedef bool set_operation_fn(struct work *work, const struct format *format, struct bytes *set,
-			      struct bytes other);
 
 /* Replaces a protobuf message that has one field with the contents of that field. */
 static bool unwrap(struct work *work, struct bytes *message)
@@ -167,16 +212,15 @@ static bool wrap(struct work *work, uint32_t number, struct bytes *contents)
 }
 
 /* In protobuf, the set is JSON text inside a message. */
-static bool change_set(struct work *work, const struct format *format, set_operation_fn *operation,
-		       struct item *sets[2])
+static bool change_set(struct work *work, const struct format *format, struct bytes *set,
+		       struct set_change change)
 {
-	struct bytes *set = &sets[0]->value, other = sets[1]->value;
-
-	if (format->format != OBJECT_PROTO)
-		return operation(work, format, set, other);
-	return unwrap(work, set) && unwrap(work, &other) &&
-	       operation(work, &format_json, set, other) &&
-	       (!set->size || wrap(work, FIELDS_RAW, set));
+	if (format->format == OBJECT_PROTO)
+		return unwrap(work, set) && unwrap(work, &change.other) &&
+		       change_set(work, &format_json, set, change) &&
+		       (!set->size || wrap(work, FIELDS_RAW, set));
+	return change.operation == SET_UNITE ? unite_sets(work, format, set, change.other)
+					     : filter_set(work, format, set, &change);
 }
 
 struct entry_pair {
@@ -209,15 +253,18 @@ static bool read_pair(struct work *work, const struct column *entry, struct byte
 	return pair->sets[0] && pair->sets[1];
 }
 
-static bool change_entry(struct work *work, set_operation_fn *operation, const struct column *entry,
-			 struct bytes other, struct bytes *ret_changed)
+/* `change.other` is an entry here. */
+static bool change_entry(struct work *work, struct set_change change, const struct column *entry,
+			 struct bytes *ret_changed)
 {
 	struct entry_pair pair;
 
-	if (!read_pair(work, entry, other, &pair) ||
-	    !change_set(work, pair.format, operation, pair.sets))
+	if (!read_pair(work, entry, change.other, &pair))
 		return false;
-	if (operation == unite_sets && pair.time_order < 0)
+	change.other = pair.sets[1]->value;
+	if (!change_set(work, pair.format, &pair.sets[0]->value, change))
+		return false;
+	if (change.operation == SET_UNITE && pair.time_order < 0)
 		*pair.times[0] = *pair.times[1];
 	*ret_changed = bytes_of(NULL, 0);
 	return !pair.sets[0]->value.size ||
@@ -226,25 +273,40 @@ static bool change_entry(struct work *work, set_operation_fn *operation, const s
 		(pair.format->format != OBJECT_PROTO || wrap(work, ENTRY_LIST, ret_changed)));
 }
 
-static enum err change(struct column *entry, set_operation_fn *operation, struct bytes other,
-		       struct arena *arena)
+static enum err apply_change(struct column *entry, struct set_change change, struct arena *arena)
 {
 	struct work work = {.arena = arena};
 	struct bytes changed;
 
-	if (change_entry(&work, operation, entry, other, &changed))
+	if (change_entry(&work, change, entry, &changed))
 		entry->bytes = changed;
 	return work.no_memory ? fault(ERR_NOMEM, "an entry of managedFields") : ERR_OK;
 }
 
 enum err managers_unite(struct column *entry, struct bytes other, struct arena *arena)
 {
-	return bytes_equal(entry->bytes, other) ? ERR_OK : change(entry, unite_sets, other, arena);
+	return bytes_equal(entry->bytes, other)
+		       ? ERR_OK
+		       : apply_change(entry, (struct set_change){SET_UNITE, other, NULL}, arena);
 }
 
 enum err managers_subtract(struct column *entry, struct bytes other, struct arena *arena)
 {
-	return change(entry, subtract_sets, other, arena);
+	return apply_change(entry, (struct set_change){SET_SUBTRACT, other, NULL}, arena);
+}
+
+/* An entry of another API version describes other fields. */
+enum err managers_prune(struct column *entry, struct bytes other, const json_t *object,
+			struct arena *arena)
+{
+	const char *api_version = json_string_value(json_object_get(object, "apiVersion"));
+	struct bytes key = entry->id.entry;
+
+	slice_cut(&key, '\0');
+	slice_cut(&key, '\0');
+	if (!api_version || !slice_is(slice_until(key, '\0'), api_version))
+		return ERR_OK;
+	return apply_change(entry, (struct set_change){SET_PRUNE, other, object}, arena);
 }
 
 enum err managers_compare_times(const struct column *entry, struct bytes other, struct arena *arena,

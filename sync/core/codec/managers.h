@@ -9,6 +9,8 @@
 
 #include "sync/core/codec/object.h"
 
+#include <jansson.h>
+
 /* Returns the manager's name if the column is an entry for the object itself, and not for one of
  * its subresources.  Otherwise the result has no data. */
 struct bytes managers_name(const struct column_id *id);
@@ -26,5 +28,9 @@ enum err managers_unite(struct column *entry, struct bytes other, struct arena *
 /* Removes the fields of `other`, which may be any entry.  The entry has no bytes if no field is
  * left, and stays as it is if one of the two is malformed. */
 enum err managers_subtract(struct column *entry, struct bytes other, struct arena *arena);
+/* Like managers_subtract(), but removes the fields that are neither in `other`, another version of
+ * the entry, nor in the object.  It removes none if `object` is NULL. */
+enum err managers_prune(struct column *entry, struct bytes other, const json_t *object,
+			struct arena *arena);
 
 #endif

@@ -66,10 +66,11 @@ bool combination_find(const struct state *state, struct spec_bases *bases,
 }
 
 /* Returns the state with one version of each combined field and of each manager's entry, as if
- * `write` had written them. */
+ * `write` had written them.  Its value is the combined object, if that is known. */
 static enum err choose(const struct combination *combination, enum combine_side side,
 		       struct sibling write, struct arena *arena, struct state *ret_state)
 {
+	const struct bytes result = write.value;
 	enum err e = ERR_OK;
 
 	*ret_state = *combination->state;
@@ -82,7 +83,7 @@ static enum err choose(const struct combination *combination, enum combine_side 
 			write.value = field->versions[COMBINE_THEIRS].value;
 		e = combinable_overwrite(ret_state, &field->id, &write, arena);
 	}
-	return e ? e : ownership_merge_all(ret_state, &write, arena);
+	return e ? e : ownership_merge_all(ret_state, result, &write, arena);
 }
 
 enum err combination_value(const struct combination *combination, enum combine_side side,
@@ -146,7 +147,7 @@ struct bytes combination_ticket_of(const struct object *old, const struct object
 struct acceptance {
 	struct combination_write *write;
 	struct arena *arena;
-	struct sibling own;	/* the dot and the stamp of the write */
+	struct sibling own;	/* the write, with the whole value of the request */
 	struct object conflict; /* the effective value before; the twin may show it */
 	struct object merged;	/* the same with the site's versions and with united managers */
 };
@@ -285,7 +286,8 @@ enum err combination_accept(struct stamper *stamper, struct space_apply *apply,
 {
 	const struct state known = write->state;
 	const struct bytes key = write->row.key;
-	struct acceptance acceptance = {write, &stamper->arena, .own.stamp = write->stamp};
+	struct acceptance acceptance = {write, &stamper->arena,
+					.own = {.stamp = write->stamp, .value = write->row.value}};
 	struct siblings_change change = {.key = key, .before = &known, .after = &write->state};
 	char ticket[COMBINATION_TICKET_BYTES];
 	struct combination combination;

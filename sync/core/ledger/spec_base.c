@@ -161,12 +161,19 @@ static enum err find_at_hub(struct space_apply *apply, const struct dot *dot, st
 /* --- writes ----------------------------------------------------------------------------------- */
 
 /* A valid combination of two grants can allow what neither writer intended, and kedge must not
- * write Secrets.  The last three kinds change often, and have only atomic lists. */
+ * write Secrets.  The next three kinds change often, and have only atomic lists.  API servers store
+ * a definition as v1beta1, and do not serve that version. */
 static bool is_never_combined(struct bytes resource)
 {
-	static const char *const resources[] = {
-		"roles",   "rolebindings",	 "clusterroles",   "clusterrolebindings",
-		"secrets", "services/endpoints", "endpointslices", "controllerrevisions"};
+	static const char *const resources[] = {"roles",
+						"rolebindings",
+						"clusterroles",
+						"clusterrolebindings",
+						"secrets",
+						"services/endpoints",
+						"endpointslices",
+						"controllerrevisions",
+						"apiextensions.k8s.io/customresourcedefinitions"};
 
 	for (size_t i = 0; i < sizeof(resources) / sizeof(*resources); i++)
 		if (slice_is(resource, resources[i]))

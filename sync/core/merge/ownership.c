@@ -3,6 +3,7 @@
 
 #include "sync/core/codec/managers.h"
 #include "sync/core/merge/combinable.h"
+#include "sync/core/object/object_json.h"
 
 #include <assert.h>
 
@@ -12,6 +13,8 @@ struct ownership_merge {
 	const struct birth *birth;
 	const struct object *effective; /* NULL: every entry is */
 	struct arena *arena;
+	struct bytes value; /* the object after the merge; empty if that is not known */
+	json_t *object;	    /* the same, once an entry needs it */
 };
 
 static bool is_effective(const struct ownership_merge *merge, const struct cell *cell)
@@ -57,14 +60,33 @@ static enum err remove_taken(const struct ownership_merge *merge, const struct c
 	return e;
 }
 
-static enum err find_kept(const struct ownership_merge *merge, const struct cell *cell, size_t at,
+static const json_t *decode_object(struct ownership_merge *merge)
+{
+	const struct object_json_options options = {.skip_managed_fields = true};
+	struct object_json decoded;
+
+	if (merge->value.size && !object_json_decode(merge->value, &options, &decoded)) {
+		if (decoded.has_unknown_fields)
+			json_decref(decoded.json);
+		else
+			merge->object = decoded.json;
+	}
+	merge->value.size = 0;
+	return merge->object;
+}
+
+static enum err find_kept(struct ownership_merge *merge, const struct cell *cell, size_t at,
 			  struct column *ret_entry)
 {
 	size_t rivals = 0;
-	enum err e = ERR_OK;
+	enum err e;
 
 	*ret_entry = (struct column){cell->id, cell->siblings[at].value};
-	for (size_t i = 0; !e && cell->count == 2 && i < merge->birth->count; i++) {
+	if (cell->count != 2)
+		return ERR_OK;
+	e = managers_prune(ret_entry, cell->siblings[!at].value, decode_object(merge),
+			   merge->arena);
+	for (size_t i = 0; !e && i < merge->birth->count; i++) {
 		const struct cell *rival = &merge->birth->cells[i];
 
 		if (rival != cell && managers_name(&rival->id).data && is_effective(merge, rival) &&
@@ -75,7 +97,7 @@ static enum err find_kept(const struct ownership_merge *merge, const struct cell
 }
 
 /* The result has no bytes if the manager has lost all its fields. */
-static enum err merge_entry(const struct ownership_merge *merge, const struct cell *cell,
+static enum err merge_entry(struct ownership_merge *merge, const struct cell *cell,
 			    struct bytes *ret_entry)
 {
 	struct column merged = {.id = cell->id};
@@ -102,7 +124,7 @@ static bool has_different_versions(const struct cell *cell)
 	return false;
 }
 
-static enum err merge_entries(const struct ownership_merge *merge, uint32_t layout,
+static enum err merge_entries(struct ownership_merge *merge, uint32_t layout,
 			      const struct sibling *write, struct state *state)
 {
 	struct sibling version = *write;
@@ -119,6 +141,7 @@ static enum err merge_entries(const struct ownership_merge *merge, uint32_t layo
 		if (!e)
 			e = combinable_overwrite(state, &cell->id, &version, merge->arena);
 	}
+	json_decref(merge->object);
 	return e;
 }
 
@@ -132,9 +155,10 @@ static const struct cell *read_type(const struct state *state, struct object_typ
 	return types && object_type_read(types->siblings->value, ret_type) ? types : NULL;
 }
 
-enum err ownership_merge_all(struct state *state, const struct sibling *write, struct arena *arena)
+enum err ownership_merge_all(struct state *state, struct bytes value, const struct sibling *write,
+			     struct arena *arena)
 {
-	const struct ownership_merge merge = {state->births, NULL, arena};
+	struct ownership_merge merge = {state->births, .arena = arena, .value = value};
 	struct object_type type;
 
 	return read_type(state, &type) ? merge_entries(&merge, type.metadata_layout, write, state)
@@ -145,7 +169,7 @@ enum err ownership_merge_effective(struct state *state, const struct policy *pol
 				   const struct sibling *write, struct arena *arena)
 {
 	struct object effective;
-	const struct ownership_merge merge = {state->births, &effective, arena};
+	struct ownership_merge merge = {state->births, &effective, .arena = arena};
 	struct object_type type;
 	const struct cell *types = read_type(state, &type);
 	struct visible visible;
@@ -158,5 +182,6 @@ enum err ownership_merge_effective(struct state *state, const struct policy *pol
 		e = object_split(visible.value, arena, &effective);
 	if (e || !visible.present || effective.format != type.format)
 		return e;
+	merge.value = visible.value;
 	return merge_entries(&merge, type.metadata_layout, write, state);
 }

@@ -3,7 +3,7 @@
  *
  * If one version of an entry simply won, the manager would not own what it has added on the other
  * side, and its next apply would not remove those fields.  A manager therefore gets the fields that
- * it owns on either side, except for those that another manager has taken from it on one side.
+ * it owns on either side, except for those that one side has removed, or given to another manager.
  *
  * The states have exactly one birth.  `write` has the dot and the stamp for changed entries.
  * Ownership: results are in the arena.  Pure.  Errors: NOMEM (a fault). */
@@ -12,8 +12,10 @@
 
 #include "sync/core/merge/visible.h"
 
-/* For a state in which the changes of both sides are effective. */
-enum err ownership_merge_all(struct state *state, const struct sibling *write, struct arena *arena);
+/* For a state in which the changes of both sides are effective.  `value` is the resulting object.
+ * If it is empty, removed fields keep their managers. */
+enum err ownership_merge_all(struct state *state, struct bytes value, const struct sibling *write,
+			     struct arena *arena);
 /* For a state that may have a losing spec.  The entries that were written with that spec stay
  * hidden, except for those of appliers.  An object that wins as a whole keeps the entries of its
  * version.  `state->births` changes if and only if an entry does. */

@@ -23,6 +23,7 @@ static inline void put_web(struct rig_site *server, const char *metadata, const 
 	snprintf(text, sizeof(text),
 		 "{\"kind\":\"Deployment\",\"apiVersion\":\"apps/v1\",\"metadata\":{\"name\":"
 		 "\"web\",\"namespace\":\"shop\",\"uid\":\"w\",\"generation\":2%s},\"spec\":{"
+		 "\"a\":{\"x\":1},\"b\":1,\"c\":1,"
 		 "\"template\":{\"spec\":{\"containers\":[{\"name\":\"app\",\"image\":\"%s\"}]}}%s}"
 		 "}",
 		 metadata, image, more);

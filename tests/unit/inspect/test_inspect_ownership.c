@@ -32,6 +32,26 @@ static void test_a_manager_keeps_the_fields_that_it_took_on_both_sides(void **st
 	expect_combined();
 }
 
+#define CONTAINER(name) "\"k:{\\\"name\\\":\\\"" name "\\\"}\":{}"
+#define CONTAINERS(list) "\"f:template\":{\"f:spec\":{\"f:containers\":{" list "}}}"
+
+/* Both versions own `unset`, which a manifest may set to a value that is not stored. */
+static void test_a_removed_field_has_no_manager(void **state)
+{
+	(void)state;
+	transfer = BY_WINDOW;
+	create_web("{}", hub, MANAGERS(HELM("1", OWNS("a"))));
+	put_web(hub, MANAGERS(HELM("1", OWNS("gone") "," OWNS("unset"))), "app:2", "");
+	put_web(site,
+		MANAGERS(HELM("1",
+			      CONTAINERS(CONTAINER("app") "," CONTAINER("old")) "," OWNS("unset"))),
+		"app:1", PAUSED);
+	deliver();
+	serve_api();
+	assert_true(shows(site, WEB, HELM("1", CONTAINERS(CONTAINER("app")) "," OWNS("unset"))));
+	expect_combined();
+}
+
 static void test_the_manager_of_a_losing_edit_takes_no_field(void **state)
 {
 	(void)state;
@@ -79,6 +99,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_field_stays_with_the_manager_that_set_it),
 		cmocka_unit_test(test_a_manager_keeps_the_fields_that_it_took_on_both_sides),
+		cmocka_unit_test(test_a_removed_field_has_no_manager),
 		cmocka_unit_test(test_the_manager_of_a_losing_edit_takes_no_field),
 		cmocka_unit_test(test_an_outdated_manager_does_not_win_without_an_api_server),
 		cmocka_unit_test(test_a_manager_outlives_its_losing_spec),

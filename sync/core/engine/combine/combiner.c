@@ -278,13 +278,15 @@ static bool is_invalid(unsigned status)
 	       status == HTTP_STATUS_PAYLOAD_TOO_LARGE;
 }
 
-/* Admission plugins answer 403 until their caches are filled. */
-static bool is_forbidden(unsigned status, struct bytes text)
+/* Admission plugins answer 403 until their caches are filled.  An object's storage version may not
+ * be served. */
+static bool is_refused_for_now(unsigned status, struct bytes text)
 {
 	static const char starting[] = "not yet ready to handle request";
 
-	return status == HTTP_STATUS_FORBIDDEN &&
-	       !(text.size && memmem(text.data, text.size, starting, strlen(starting)));
+	return status == HTTP_STATUS_NOT_FOUND ||
+	       (status == HTTP_STATUS_FORBIDDEN &&
+		!(text.size && memmem(text.data, text.size, starting, strlen(starting))));
 }
 
 static void take_failure(struct engine *engine, unsigned status, struct bytes text)
@@ -299,7 +301,7 @@ static void take_failure(struct engine *engine, unsigned status, struct bytes te
 	else if (status)
 		parts[0] = BYTES_LITERAL(
 			"kedge tries again after this answer of the site's API server: ");
-	attempt->ends_hold = attempt->is_final || is_forbidden(status, text);
+	attempt->ends_hold = attempt->is_final || is_refused_for_now(status, text);
 	if (attempt->ends_hold)
 		note_result(engine);
 	if (!status)
