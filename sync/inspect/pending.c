@@ -5,6 +5,7 @@
 #include "sync/core/engine/gate/rejection.h"
 #include "sync/core/engine/gate/release.h"
 #include "sync/core/engine/gate/verdict.h"
+#include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/former_owners.h"
 #include "sync/core/ledger/mismatch_record.h"
 #include "sync/core/ledger/unsendable.h"
@@ -73,6 +74,7 @@ static bool needs_its_key(const struct reply *reply, struct bytes key,
 	enum mismatch_kind mismatch = mismatch_of(held);
 
 	return ignore_is_reason(held->why) || unsendable_is_held(held) ||
+	       combination_is_held(held) ||
 	       (mismatch && mismatch != (approves ? MISMATCH_ONLY_AT_PEER : MISMATCH_ONLY_HERE)) ||
 	       (approves && held->cause == HELD_UNFIT &&
 		rule_is_bootstrap(rules_find(reply->scope->view.rules, key)));

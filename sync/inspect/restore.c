@@ -4,6 +4,7 @@
 #include "sync/inspect/internal.h"
 
 #include "shim/base/slice.h"
+#include "sync/core/codec/tied.h"
 #include "sync/inspect/data_loss.h"
 #include "sync/inspect/edit.h"
 
@@ -50,6 +51,49 @@ static bool find_entry(struct restoring *restoring)
 			   "of them",
 			   "there is no such entry");
 	return !reply_failed(reply);
+}
+
+/* Entries of one write have one revision, which begins their names. */
+static bool visit_group(void *context, struct bytes name, struct bytes value)
+{
+	struct restoring *restoring = context;
+	struct reply *reply = restoring->reply;
+	struct journal_entry closed;
+
+	if (name.size != restoring->name.size || memcmp(name.data, restoring->name.data, 8) != 0)
+		return false;
+	if (restoring->count == restoring->capacity) {
+		reply_fail(reply, "Create the object, then restore its fields one by one",
+			   "the journal has more than %zu values of this write",
+			   restoring->capacity);
+		return false;
+	}
+	if (!copy_closed(&reply->arena, value, &closed)) {
+		reply_error(reply, fault(ERR_NOMEM, "an entry of the journal"));
+		return false;
+	}
+	if (bytes_equal(closed.key, restoring->closed.key) &&
+	    bytes_equal(closed.uid, restoring->closed.uid) &&
+	    dot_equal(&closed.by, &restoring->closed.by))
+		restoring->columns[restoring->count++] =
+			(struct column){closed.id, closed.sibling.value};
+	return true;
+}
+
+static enum err read_group(struct restoring *restoring)
+{
+	struct reply *reply = restoring->reply;
+
+	restoring->capacity = 2 * CODEC_COLUMNS_MAX;
+	restoring->columns =
+		arena_calloc(&reply->arena, restoring->capacity, sizeof(*restoring->columns));
+	if (!restoring->columns)
+		return fault(ERR_NOMEM, "columns");
+	/* The one that was asked for goes before others of its column. */
+	restoring->columns[restoring->count++] =
+		(struct column){restoring->closed.id, restoring->closed.sibling.value};
+	return engine_records(&reply->inspect->reader, RECORD_JOURNAL,
+			      bytes_of(restoring->name.data, 8), visit_group, restoring);
 }
 
 /* --- one column ------------------------------------------------------------------------------- */
@@ -114,6 +158,23 @@ static bool is_plain(const struct restoring *restoring)
 	return is;
 }
 
+/* A certificate returns with its key, if the same write has superseded both. */
+static enum err put_partner(struct restoring *restoring, struct bytes *value)
+{
+	struct arena *arena = &restoring->reply->arena;
+	const struct column *partner;
+	struct object object;
+	enum err e = object_split(*value, arena, &object);
+
+	partner = e ? NULL : tied_partner(&object, &restoring->closed.id);
+	if (partner)
+		e = read_group(restoring);
+	for (size_t i = 0; !e && partner && i < restoring->count; i++)
+		if (column_id_equal(&restoring->columns[i].id, &partner->id))
+			return edit_put_column(*value, &restoring->columns[i], arena, value);
+	return e;
+}
+
 static void restore_column(struct restoring *restoring)
 {
 	const struct journal_entry *closed = &restoring->closed;
@@ -132,6 +193,8 @@ static void restore_column(struct restoring *restoring)
 	}
 	if (!plain)
 		e = edit_put_column(restoring->report.value, &column, &reply->arena, &value);
+	if (!e && !plain)
+		e = put_partner(restoring, &value);
 	if (e == ERR_MALFORMED) {
 		reply_fail(reply,
 			   "`kedge conflicts show KEY --full` prints the value; apply it by hand",
@@ -155,51 +218,12 @@ static void restore_column(struct restoring *restoring)
 
 /* --- the whole object ------------------------------------------------------------------------- */
 
-/* Entries of one write have one revision, which begins their names. */
-static bool visit_group(void *context, struct bytes name, struct bytes value)
-{
-	struct restoring *restoring = context;
-	struct reply *reply = restoring->reply;
-	struct journal_entry closed;
-
-	if (name.size != restoring->name.size || memcmp(name.data, restoring->name.data, 8) != 0)
-		return false;
-	if (restoring->count == restoring->capacity) {
-		reply_fail(reply, "Create the object, then restore its fields one by one",
-			   "the journal has more than %zu values of this write",
-			   restoring->capacity);
-		return false;
-	}
-	if (!copy_closed(&reply->arena, value, &closed)) {
-		reply_error(reply, fault(ERR_NOMEM, "an entry of the journal"));
-		return false;
-	}
-	if (bytes_equal(closed.key, restoring->closed.key) &&
-	    bytes_equal(closed.uid, restoring->closed.uid) &&
-	    dot_equal(&closed.by, &restoring->closed.by))
-		restoring->columns[restoring->count++] =
-			(struct column){closed.id, closed.sibling.value};
-	return true;
-}
-
 static void restore_object(struct restoring *restoring)
 {
 	struct reply *reply = restoring->reply;
 	struct bytes value;
-	enum err e;
+	enum err e = read_group(restoring);
 
-	restoring->capacity = 2 * CODEC_COLUMNS_MAX;
-	restoring->columns =
-		arena_calloc(&reply->arena, restoring->capacity, sizeof(*restoring->columns));
-	if (!restoring->columns) {
-		reply_error(reply, fault(ERR_NOMEM, "columns"));
-		return;
-	}
-	/* The one that was asked for goes before others of its column. */
-	restoring->columns[restoring->count++] =
-		(struct column){restoring->closed.id, restoring->closed.sibling.value};
-	e = engine_records(&reply->inspect->reader, RECORD_JOURNAL,
-			   bytes_of(restoring->name.data, 8), visit_group, restoring);
 	if (!e && !reply_failed(reply))
 		e = edit_join(restoring->columns, restoring->count, &reply->arena, &value);
 	if (e == ERR_MALFORMED)

@@ -143,15 +143,35 @@ static const json_t *find_part(const struct format *format, const json_t *value,
 
 struct set_change {
 	enum { SET_UNITE, SET_SUBTRACT, SET_PRUNE } operation;
-	struct bytes other;  /* It has no bytes if it has no member. */
-	const json_t *value; /* that the set describes, for SET_PRUNE; NULL if it does not exist */
+	struct bytes other;	      /* It has no bytes if it has no member. */
+	struct described_value value; /* for SET_PRUNE */
 };
+
+/* Whether the member that the set itself stands for stays.  As in an API server, a manager loses a
+ * value that someone else changes or removes. */
+static bool keeps_member(const struct set_change *change, bool has_children, bool is_in_other)
+{
+	const json_t *before = change->value.before, *now = change->value.now;
+
+	if (change->operation == SET_SUBTRACT)
+		return !is_in_other;
+	if (!now)
+		return is_in_other && !before;
+	return !before || has_children || json_is_object(now) || json_equal(before, now);
+}
+
+static bool may_change(const struct set_change *change, struct bytes set)
+{
+	if (change->operation == SET_SUBTRACT)
+		return change->other.size;
+	return !bytes_equal(set, change->other) ||
+	       (change->value.before && !json_equal(change->value.before, change->value.now));
+}
 
 /* Removes members from a set, which has no bytes afterwards if none is left. */
 static bool filter_set(struct work *work, const struct format *format, struct bytes *set,
 		       const struct set_change *change)
 {
-	const bool prunes = change->operation == SET_PRUNE;
 	struct items own = {0}, other = {0};
 	size_t count = 0, at = 0;
 
@@ -171,12 +191,13 @@ static bool filter_set(struct work *work, const struct format *format, struct by
 		if (at < other.count && bytes_equal(other.list[at].name, child.name))
 			inner.other = other.list[at].value;
 		if (slice_is(child.name, ".")) {
-			if (prunes ? change->value || inner.other.size : !inner.other.size)
+			if (keeps_member(change, own.count > 1, inner.other.size))
 				own.list[count++] = child;
 			continue;
 		}
-		inner.value = prunes ? find_part(format, change->value, child.name) : NULL;
-		if ((prunes ? !bytes_equal(child.value, inner.other) : inner.other.size) &&
+		inner.value.before = find_part(format, change->value.before, child.name);
+		inner.value.now = find_part(format, change->value.now, child.name);
+		if (may_change(&inner, child.value) &&
 		    (!filter_set(work, format, &child.value, &inner) ||
 		     (child.value.size && !put_field(work, format, &child))))
 			return false;
@@ -287,19 +308,19 @@ enum err managers_unite(struct column *entry, struct bytes other, struct arena *
 {
 	return bytes_equal(entry->bytes, other)
 		       ? ERR_OK
-		       : apply_change(entry, (struct set_change){SET_UNITE, other, NULL}, arena);
+		       : apply_change(entry, (struct set_change){SET_UNITE, .other = other}, arena);
 }
 
 enum err managers_subtract(struct column *entry, struct bytes other, struct arena *arena)
 {
-	return apply_change(entry, (struct set_change){SET_SUBTRACT, other, NULL}, arena);
+	return apply_change(entry, (struct set_change){SET_SUBTRACT, .other = other}, arena);
 }
 
 /* An entry of another API version describes other fields. */
-enum err managers_prune(struct column *entry, struct bytes other, const json_t *object,
+enum err managers_prune(struct column *entry, struct bytes other, struct described_value object,
 			struct arena *arena)
 {
-	const char *api_version = json_string_value(json_object_get(object, "apiVersion"));
+	const char *api_version = json_string_value(json_object_get(object.now, "apiVersion"));
 	struct bytes key = entry->id.entry;
 
 	slice_cut(&key, '\0');

@@ -28,9 +28,15 @@ enum err managers_unite(struct column *entry, struct bytes other, struct arena *
 /* Removes the fields of `other`, which may be any entry.  The entry has no bytes if no field is
  * left, and stays as it is if one of the two is malformed. */
 enum err managers_subtract(struct column *entry, struct bytes other, struct arena *arena);
-/* Like managers_subtract(), but removes the fields that are neither in `other`, another version of
- * the entry, nor in the object.  It removes none if `object` is NULL. */
-enum err managers_prune(struct column *entry, struct bytes other, const json_t *object,
+
+struct described_value {      /* Either is NULL if it does not exist, or is not known. */
+	const json_t *before; /* when the entry was written */
+	const json_t *now;
+};
+
+/* Like managers_subtract(), but removes the fields that have changed in the object, and those that
+ * are neither in it nor in `other`, another version of the entry.  It needs `object.now`. */
+enum err managers_prune(struct column *entry, struct bytes other, struct described_value object,
 			struct arena *arena);
 
 #endif

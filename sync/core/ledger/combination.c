@@ -65,12 +65,10 @@ bool combination_find(const struct state *state, struct spec_bases *bases,
 	return ret_combination->count > 0;
 }
 
-/* Returns the state with one version of each combined field and of each manager's entry, as if
- * `write` had written them.  Its value is the combined object, if that is known. */
+/* Returns the state with one version of each combined field, as if `write` had written it. */
 static enum err choose(const struct combination *combination, enum combine_side side,
 		       struct sibling write, struct arena *arena, struct state *ret_state)
 {
-	const struct bytes result = write.value;
 	enum err e = ERR_OK;
 
 	*ret_state = *combination->state;
@@ -83,7 +81,7 @@ static enum err choose(const struct combination *combination, enum combine_side 
 			write.value = field->versions[COMBINE_THEIRS].value;
 		e = combinable_overwrite(ret_state, &field->id, &write, arena);
 	}
-	return e ? e : ownership_merge_all(ret_state, result, &write, arena);
+	return e;
 }
 
 enum err combination_value(const struct combination *combination, enum combine_side side,
@@ -93,6 +91,8 @@ enum err combination_value(const struct combination *combination, enum combine_s
 	struct state state;
 	enum err e = choose(combination, side, (struct sibling){0}, arena, &state);
 
+	if (!e)
+		e = ownership_merge_all(&state, NULL, &(struct sibling){0}, arena);
 	return e ? e : state_visible(&state, policy, arena, ret_visible);
 }
 
@@ -147,7 +147,7 @@ struct bytes combination_ticket_of(const struct object *old, const struct object
 struct acceptance {
 	struct combination_write *write;
 	struct arena *arena;
-	struct sibling own;	/* the write, with the whole value of the request */
+	struct sibling own;	/* the dot and the stamp of the write */
 	struct object conflict; /* the effective value before; the twin may show it */
 	struct object merged;	/* the same with the site's versions and with united managers */
 };
@@ -241,6 +241,23 @@ static enum err make_value(struct acceptance *acceptance, struct column *columns
 	return e ? e : object_splice(columns, count, arena, &acceptance->write->row.value);
 }
 
+static enum err merge_managers(struct acceptance *acceptance, const struct combination *combination,
+			       struct state *state)
+{
+	struct combined_objects objects = {acceptance->write->row.value,
+					   .twin = combination->fields->base->hub};
+	enum err e = ERR_OK;
+
+	for (int i = 0; !e && i < 2; i++) {
+		struct visible side = {0};
+
+		e = combination_value(combination, i ? COMBINE_THEIRS : COMBINE_OURS,
+				      acceptance->write->policy, acceptance->arena, &side);
+		objects.sides[i] = side.value;
+	}
+	return e ? e : ownership_merge_all(state, &objects, &acceptance->own, acceptance->arena);
+}
+
 static enum err rewrite(struct acceptance *acceptance, const struct combination *combination)
 {
 	struct combination_write *write = acceptance->write;
@@ -250,6 +267,8 @@ static enum err rewrite(struct acceptance *acceptance, const struct combination 
 	if (!e)
 		e = choose(combination, COMBINE_OURS, acceptance->own, acceptance->arena,
 			   &write->state);
+	if (!e)
+		e = merge_managers(acceptance, combination, &write->state);
 	if (!e)
 		e = settle_counters(acceptance, &write->state);
 	if (!e)
@@ -274,8 +293,7 @@ static void advance_bases(const struct combination *combination, const struct do
 		base->value = theirs->value;
 		base->latest = *dot;
 		base->combined_at = dot->revision;
-		unseen_digest(&combination->fields[i].id,
-			      &combination->fields[i].versions[COMBINE_OURS], base->combined_from);
+		base->combined = combination->fields[i].versions[COMBINE_OURS];
 		base->peer.revision = 0;
 		base->outcome = bytes_of(NULL, 0);
 	}
@@ -286,8 +304,7 @@ enum err combination_accept(struct stamper *stamper, struct space_apply *apply,
 {
 	const struct state known = write->state;
 	const struct bytes key = write->row.key;
-	struct acceptance acceptance = {write, &stamper->arena,
-					.own = {.stamp = write->stamp, .value = write->row.value}};
+	struct acceptance acceptance = {write, &stamper->arena, .own.stamp = write->stamp};
 	struct siblings_change change = {.key = key, .before = &known, .after = &write->state};
 	char ticket[COMBINATION_TICKET_BYTES];
 	struct combination combination;

@@ -18,7 +18,6 @@ static bool take_dot(struct wire *wire, struct dot *ret_dot)
 
 static bool take_base(struct wire *wire, struct spec_base *base)
 {
-	struct bytes digest = {0};
 	uint64_t is_void = 0;
 	bool ok;
 
@@ -34,10 +33,11 @@ static bool take_base(struct wire *wire, struct spec_base *base)
 	     wire_take_bytes(wire, SIZE_MAX, &base->applier) &&
 	     wire_take_bytes(wire, SIZE_MAX, &base->applied_at) &&
 	     revision_take(wire, &base->combined_at) &&
-	     wire_take_bytes(wire, UNSEEN_DIGEST_BYTES, &digest) &&
+	     revision_take(wire, &base->combined.dot.revision) &&
+	     wire_take_number(wire, UINT64_MAX, &base->combined.stamp) &&
+	     wire_take_bytes(wire, SIZE_MAX, &base->combined.value) &&
 	     wire_take_bytes(wire, SIZE_MAX, &base->outcome) && wire_take_number(wire, 1, &is_void);
-	if (digest.size)
-		memcpy(base->combined_from, digest.data, digest.size);
+	base->combined.dot.actor = base->first.actor;
 	base->peer.actor = base->hub;
 	base->is_void = is_void;
 	return ok;
@@ -53,7 +53,9 @@ static bool put_base(struct buffer *record, const struct spec_base *base)
 	       wire_put_number(record, (uint64_t)base->peer.revision) &&
 	       wire_put_bytes(record, base->applier) && wire_put_bytes(record, base->applied_at) &&
 	       wire_put_number(record, (uint64_t)base->combined_at) &&
-	       wire_put_bytes(record, bytes_of(base->combined_from, UNSEEN_DIGEST_BYTES)) &&
+	       wire_put_number(record, (uint64_t)base->combined.dot.revision) &&
+	       wire_put_number(record, base->combined.stamp) &&
+	       wire_put_bytes(record, base->combined.value) &&
 	       wire_put_bytes(record, base->outcome) && wire_put_number(record, base->is_void);
 }
 
@@ -102,14 +104,16 @@ enum err spec_base_put(struct space_apply *apply, struct bytes key, const struct
 	bool fits = true;
 
 	for (size_t i = 0; fits && i < bases->count; i++) {
-		const struct spec_base *base = &bases->list[i];
-		size_t size = base->field.size + base->applier.size + base->applied_at.size +
-			      (base->is_void ? 0 : base->value.size);
+		struct spec_base base = bases->list[i];
+		size_t size = base.field.size + base.applier.size + base.applied_at.size +
+			      (base.is_void ? 0 : base.value.size);
 
 		if (size > left)
 			continue;
-		left -= size;
-		fits = put_base(&record, base);
+		if (base.is_void || !base.combined_at || size + base.combined.value.size > left)
+			base.combined.value.size = 0;
+		left -= size + base.combined.value.size;
+		fits = put_base(&record, &base);
 	}
 	if (fits && !record.size)
 		return space_delete_state(apply, record_of_key(RECORD_BASE, key));

@@ -20,7 +20,6 @@
 #define SYNC_CORE_LEDGER_SPEC_BASE_H
 
 #include "sync/core/ledger/stamper.h"
-#include "sync/core/ledger/unseen.h"
 
 /* At a hub: the revision of the newest write of a combinable field while a change to its key was
  * held. */
@@ -42,9 +41,9 @@ struct spec_base {
 	struct bytes applier;
 	struct bytes applied_at;
 	/* If the base is a version of the twin that the site has combined: the revision of that
-	 * write, and the digest of the site's version before it (unseen.h). */
+	 * write, and the site's version before it, unless that is too large to keep. */
 	int64_t combined_at;
-	uint8_t combined_from[UNSEEN_DIGEST_BYTES];
+	struct sibling combined;
 	struct bytes outcome; /* why the versions have not been combined, for people */
 	bool is_void;	      /* They never will be, and only the outcome counts. */
 };

@@ -10,8 +10,8 @@
 
 static const uint8_t every_value[UNSEEN_DIGEST_BYTES];
 
-void unseen_digest(const struct column_id *id, const struct sibling *sibling,
-		   uint8_t ret_digest[UNSEEN_DIGEST_BYTES])
+static void digest_value(const struct column_id *id, const struct sibling *sibling,
+			 uint8_t ret_digest[UNSEEN_DIGEST_BYTES])
 {
 	const uint64_t stamp = htobe64(sibling->stamp);
 	const struct bytes parts[] = {bytes_of(&stamp, sizeof(stamp)), id->field, id->sub,
@@ -63,7 +63,7 @@ static bool add_mark(void *context, struct bytes name, struct bytes value)
 		return false;
 	mark = &index->marks[index->count++];
 	digest_of(&closed.key, 1, sizeof(mark->key), mark->key);
-	unseen_digest(&closed.id, &closed.sibling, mark->value);
+	digest_value(&closed.id, &closed.sibling, mark->value);
 	return true;
 }
 
@@ -172,20 +172,18 @@ bool unseen_has_every_value(struct bytes list)
 	       (count && !memcmp(list.data, every_value, sizeof(every_value)));
 }
 
-bool unseen_has_digest(struct bytes list, const uint8_t digest[UNSEEN_DIGEST_BYTES])
-{
-	for (size_t i = 0; i < list.size / UNSEEN_DIGEST_BYTES; i++)
-		if (!memcmp(list.data + i * UNSEEN_DIGEST_BYTES, digest, UNSEEN_DIGEST_BYTES))
-			return true;
-	return false;
-}
-
 bool unseen_has(struct bytes list, const struct column_id *id, const struct sibling *sibling)
 {
+	size_t count = list.size / UNSEEN_DIGEST_BYTES;
 	uint8_t digest[UNSEEN_DIGEST_BYTES];
 
-	if (list.size < UNSEEN_DIGEST_BYTES)
+	if (!count)
 		return false;
-	unseen_digest(id, sibling, digest);
-	return unseen_has_every_value(list) || unseen_has_digest(list, digest);
+	if (unseen_has_every_value(list))
+		return true;
+	digest_value(id, sibling, digest);
+	for (size_t i = 0; i < count; i++)
+		if (!memcmp(list.data + i * UNSEEN_DIGEST_BYTES, digest, sizeof(digest)))
+			return true;
+	return false;
 }

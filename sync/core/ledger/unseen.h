@@ -53,10 +53,6 @@ void unseen_index_fini(struct unseen_index *index);
 enum err unseen_index_fill(const struct unseen_index *index, struct entry *entries, size_t count,
 			   struct arena *arena);
 
-void unseen_digest(const struct column_id *id, const struct sibling *sibling,
-		   uint8_t ret_digest[UNSEEN_DIGEST_BYTES]);
-/* Whether the list of an entry names the value.  A list that matches every value names none. */
-bool unseen_has_digest(struct bytes list, const uint8_t digest[UNSEEN_DIGEST_BYTES]);
 /* Whether the list of an entry has the value. */
 bool unseen_has(struct bytes list, const struct column_id *id, const struct sibling *sibling);
 bool unseen_has_every_value(struct bytes list);

@@ -13,8 +13,8 @@ struct ownership_merge {
 	const struct birth *birth;
 	const struct object *effective; /* NULL: every entry is */
 	struct arena *arena;
-	struct bytes value; /* the object after the merge; empty if that is not known */
-	json_t *object;	    /* the same, once an entry needs it */
+	struct combined_objects objects; /* Those that are not known are empty. */
+	json_t *result, *sides[2];	 /* the same, once an entry needs them */
 };
 
 static bool is_effective(const struct ownership_merge *merge, const struct cell *cell)
@@ -60,19 +60,33 @@ static enum err remove_taken(const struct ownership_merge *merge, const struct c
 	return e;
 }
 
-static const json_t *decode_object(struct ownership_merge *merge)
+static json_t *decode_object(struct bytes value)
 {
 	const struct object_json_options options = {.skip_managed_fields = true};
 	struct object_json decoded;
 
-	if (merge->value.size && !object_json_decode(merge->value, &options, &decoded)) {
-		if (decoded.has_unknown_fields)
-			json_decref(decoded.json);
-		else
-			merge->object = decoded.json;
+	if (!value.size || object_json_decode(value, &options, &decoded))
+		return NULL;
+	if (!decoded.has_unknown_fields)
+		return decoded.json;
+	json_decref(decoded.json);
+	return NULL;
+}
+
+/* The sides differ only outside the metadata. */
+static struct described_value describe(struct ownership_merge *merge, const struct sibling *entry)
+{
+	if (merge->objects.result.size) {
+		merge->result = decode_object(merge->objects.result);
+		merge->objects.result.size = 0;
+		for (int i = 0; i < 2; i++) {
+			merge->sides[i] = decode_object(merge->objects.sides[i]);
+			json_object_del(merge->sides[i], "metadata");
+		}
 	}
-	merge->value.size = 0;
-	return merge->object;
+	return (struct described_value){
+		merge->sides[!actor_compare(&entry->dot.actor, &merge->objects.twin)],
+		merge->result};
 }
 
 static enum err find_kept(struct ownership_merge *merge, const struct cell *cell, size_t at,
@@ -82,11 +96,9 @@ static enum err find_kept(struct ownership_merge *merge, const struct cell *cell
 	enum err e;
 
 	*ret_entry = (struct column){cell->id, cell->siblings[at].value};
-	if (cell->count != 2)
-		return ERR_OK;
-	e = managers_prune(ret_entry, cell->siblings[!at].value, decode_object(merge),
-			   merge->arena);
-	for (size_t i = 0; !e && i < merge->birth->count; i++) {
+	e = managers_prune(ret_entry, cell->siblings[(at + 1) % cell->count].value,
+			   describe(merge, &cell->siblings[at]), merge->arena);
+	for (size_t i = 0; !e && cell->count == 2 && i < merge->birth->count; i++) {
 		const struct cell *rival = &merge->birth->cells[i];
 
 		if (rival != cell && managers_name(&rival->id).data && is_effective(merge, rival) &&
@@ -132,16 +144,19 @@ static enum err merge_entries(struct ownership_merge *merge, uint32_t layout,
 
 	for (size_t i = 0; !e && i < merge->birth->count; i++) {
 		const struct cell *cell = &merge->birth->cells[i];
+		bool is_due = is_effective(merge, cell) ? has_different_versions(cell)
+							: managers_is_applier(&cell->id);
 
 		if (!managers_name(&cell->id).data || cell->id.layout != layout ||
-		    (is_effective(merge, cell) ? !has_different_versions(cell)
-					       : !managers_is_applier(&cell->id)))
+		    (!is_due && !merge->objects.sides->size))
 			continue;
 		e = merge_entry(merge, cell, &version.value);
-		if (!e)
+		if (!e && (is_due || version.value.size != cell->siblings->value.size))
 			e = combinable_overwrite(state, &cell->id, &version, merge->arena);
 	}
-	json_decref(merge->object);
+	json_decref(merge->result);
+	json_decref(merge->sides[0]);
+	json_decref(merge->sides[1]);
 	return e;
 }
 
@@ -155,12 +170,14 @@ static const struct cell *read_type(const struct state *state, struct object_typ
 	return types && object_type_read(types->siblings->value, ret_type) ? types : NULL;
 }
 
-enum err ownership_merge_all(struct state *state, struct bytes value, const struct sibling *write,
-			     struct arena *arena)
+enum err ownership_merge_all(struct state *state, const struct combined_objects *objects,
+			     const struct sibling *write, struct arena *arena)
 {
-	struct ownership_merge merge = {state->births, .arena = arena, .value = value};
+	struct ownership_merge merge = {state->births, .arena = arena};
 	struct object_type type;
 
+	if (objects)
+		merge.objects = *objects;
 	return read_type(state, &type) ? merge_entries(&merge, type.metadata_layout, write, state)
 				       : ERR_OK;
 }
@@ -182,6 +199,6 @@ enum err ownership_merge_effective(struct state *state, const struct policy *pol
 		e = object_split(visible.value, arena, &effective);
 	if (e || !visible.present || effective.format != type.format)
 		return e;
-	merge.value = visible.value;
+	merge.objects.result = visible.value;
 	return merge_entries(&merge, type.metadata_layout, write, state);
 }

@@ -12,10 +12,16 @@
 
 #include "sync/core/merge/visible.h"
 
-/* For a state in which the changes of both sides are effective.  `value` is the resulting object.
- * If it is empty, removed fields keep their managers. */
-enum err ownership_merge_all(struct state *state, struct bytes value, const struct sibling *write,
-			     struct arena *arena);
+struct combined_objects {
+	struct bytes result;
+	struct bytes sides[2]; /* with the combined fields of the site, and of the twin */
+	struct actor twin;
+};
+
+/* For a state in which the changes of both sides are effective.  Without `objects`, which may be
+ * NULL, removed fields keep their managers. */
+enum err ownership_merge_all(struct state *state, const struct combined_objects *objects,
+			     const struct sibling *write, struct arena *arena);
 /* For a state that may have a losing spec.  The entries that were written with that spec stay
  * hidden, except for those of appliers.  An object that wins as a whole keeps the entries of its
  * version.  `state->births` changes if and only if an entry does. */

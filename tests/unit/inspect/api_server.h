@@ -45,8 +45,11 @@ static inline void receive_api_call(void *context, const struct api_request *req
 /* A restart drops the outstanding request. */
 static inline void restart_site(void)
 {
+	inspect_free(inspects[BERLIN]);
+	rig_stop(site);
 	api.is_called = false;
-	restart(BERLIN);
+	rig_start(site);
+	begin_inspect(BERLIN);
 }
 
 static inline void start_api(const char *key)

@@ -179,8 +179,10 @@ static void take_step(void)
 		set_link(!is_connected);
 	} else if (choice < 93) {
 		set_link(false);
-		api.is_called &= side == HUB;
-		restart(side);
+		if (side == HUB)
+			restart(HUB);
+		else
+			restart_site();
 	} else if (choice < 96) {
 		rig_compact(&rig.sites[side]);
 	} else if (choice < 98) {
@@ -209,11 +211,14 @@ static void test_a_combination_undoes_no_edit(void **state)
 			take_step();
 		set_link(false);
 		rig.spy = NULL;
-		deliver();
-		ask(HUB, "pending approve --all");
-		deliver();
-		serve_api();
-		check(BERLIN);
+		/* The site can write an overlooked version again, which the hub's gate holds too. */
+		for (int round = 0; round < 3; round++) {
+			deliver();
+			ask(HUB, "pending approve --all");
+			deliver();
+			serve_api();
+			check(BERLIN);
+		}
 		finish();
 	}
 	printf("%u views of a combination\n", combinations);

@@ -35,6 +35,8 @@ static void test_the_site_shows_its_own_edit_until_the_combination(void **state)
 			assert_false(is_in_sync());
 			assert_true(shows(site, WEB, "paused") && shows(site, WEB, "app:1"));
 			expect_held(0);
+			assert_int_equal(count_listed(BERLIN), 1);
+			ask(BERLIN, "pending reject --all");
 			serve_api();
 			assert_non_null(strstr(api.path, "/api/v1/namespaces/shop/events"));
 			assert_true(shows(site, WEB, "\"generation\":4"));
@@ -62,7 +64,23 @@ static void test_a_write_of_the_site_meanwhile_is_combined_too(void **state)
 
 #define READY ",\"minReadySeconds\":5"
 
+static void expect_three_edits(void)
+{
+	serve_api();
+	deliver();
+	assert_true(shows(hub, WEB, "app:2") && shows(hub, WEB, "paused") &&
+		    shows(hub, WEB, "minReadySeconds"));
+	assert_int_equal(count_open(site) + count_open(hub), 0);
+	finish();
+}
+
 /* The twin's client starts from the version that has won there. */
+static void edit_again_in_twin(size_t creator)
+{
+	put_web(hub, "", creator == HUB ? "app:2" : "app:1", creator == HUB ? READY : PAUSED READY);
+	deliver();
+}
+
 static void test_a_write_of_the_twin_meanwhile_is_combined_too(void **state)
 {
 	(void)state;
@@ -70,34 +88,54 @@ static void test_a_write_of_the_twin_meanwhile_is_combined_too(void **state)
 		for (size_t creator = 0; creator < 2; creator++) {
 			edit_apart("{}", &rig.sites[creator]);
 			deliver();
-			put_web(hub, "", creator == HUB ? "app:2" : "app:1",
-				creator == HUB ? READY : PAUSED READY);
-			deliver();
+			edit_again_in_twin(creator);
 			assert_true(shows(site, WEB, "paused") && shows(site, WEB, "app:1"));
-			serve_api();
-			deliver();
-			assert_true(shows(hub, WEB, "app:2") && shows(hub, WEB, "paused") &&
-				    shows(hub, WEB, "minReadySeconds"));
-			assert_int_equal(count_open(site) + count_open(hub), 0);
-			finish();
+			expect_three_edits();
 		}
 }
 
 static void test_a_write_of_the_twin_before_the_combination_arrives_is_combined(void **state)
 {
 	(void)state;
-	for (transfer = BY_WINDOW; transfer <= BY_ONE_COMMIT; transfer++) {
-		edit_apart("{}", hub);
-		deliver();
-		serve_api();
-		put_web(hub, "", "app:3", "");
-		deliver();
-		serve_api();
-		deliver();
-		assert_true(shows(hub, WEB, "app:3") && shows(hub, WEB, "paused"));
-		assert_int_equal(count_open(site) + count_open(hub), 0);
-		finish();
-	}
+	for (transfer = BY_WINDOW; transfer <= BY_ONE_COMMIT; transfer++)
+		for (size_t creator = 0; creator < 2; creator++) {
+			edit_apart("{}", &rig.sites[creator]);
+			deliver();
+			serve_api();
+			edit_again_in_twin(creator);
+			expect_three_edits();
+		}
+}
+
+static struct rig_site *muted;
+
+static bool drop_windows(struct rig_link *link, struct bytes bytes)
+{
+	struct message message;
+	struct arena arena;
+	bool is_dropped;
+
+	arena_init(&arena, MIB);
+	assert_int_equal(message_decode(bytes, &arena, &message), ERR_OK);
+	is_dropped = link->from == muted && message.kind == MESSAGE_WINDOW;
+	message_fini(&message);
+	arena_fini(&arena);
+	return is_dropped;
+}
+
+static void test_a_conflict_that_only_the_twin_had_is_combined(void **state)
+{
+	(void)state;
+	transfer = BY_WINDOW;
+	edit_apart("{}", hub);
+	muted = hub;
+	rig.spy = drop_windows;
+	deliver();
+	rig.spy = NULL;
+	assert_int_equal(count_open(hub), 1);
+	edit_again_in_twin(HUB);
+	assert_true(shows(site, WEB, "paused"));
+	expect_three_edits();
 }
 
 static void test_a_resolution_at_the_hub_meanwhile_stands(void **state)
@@ -114,20 +152,6 @@ static void test_a_resolution_at_the_hub_meanwhile_stands(void **state)
 	finish();
 }
 
-static bool drop_windows_of_site(struct rig_link *link, struct bytes bytes)
-{
-	struct message message;
-	struct arena arena;
-	bool is_dropped;
-
-	arena_init(&arena, MIB);
-	assert_int_equal(message_decode(bytes, &arena, &message), ERR_OK);
-	is_dropped = link->from == site && message.kind == MESSAGE_WINDOW;
-	message_fini(&message);
-	arena_fini(&arena);
-	return is_dropped;
-}
-
 /* The twin has taken back a part of its edit, which the outstanding request still has. */
 static void test_an_outdated_combination_is_not_stored(void **state)
 {
@@ -136,7 +160,8 @@ static void test_an_outdated_combination_is_not_stored(void **state)
 	create_web("{}", hub, "");
 	put_web(hub, "", "app:2", ",\"mistake\":1");
 	put_web(site, "", "app:1", PAUSED);
-	rig.spy = drop_windows_of_site;
+	muted = site;
+	rig.spy = drop_windows;
 	deliver();
 	assert_true(answer_api());
 	rig_settle(&rig);
@@ -343,6 +368,7 @@ int main(void)
 		cmocka_unit_test(test_a_write_of_the_twin_meanwhile_is_combined_too),
 		cmocka_unit_test(
 			test_a_write_of_the_twin_before_the_combination_arrives_is_combined),
+		cmocka_unit_test(test_a_conflict_that_only_the_twin_had_is_combined),
 		cmocka_unit_test(test_a_resolution_at_the_hub_meanwhile_stands),
 		cmocka_unit_test(test_an_outdated_combination_is_not_stored),
 		cmocka_unit_test(test_a_removed_list_and_an_absent_one_are_combined),

@@ -125,10 +125,18 @@ static void test_the_change_can_be_taken_instead_of_the_removal(void **state)
 	finish();
 }
 
-static void test_a_superseded_removal_is_in_both_journals(void **state)
+/* The last answer must be a list of conflicts. */
+static void restore_first(void)
 {
 	char command[64] = "conflicts restore ";
 
+	assert_int_equal(
+		sscanf(strstr(answer, "\"id\""), "\"id\": \"%20[0-9.]", strchr(command, 0)), 1);
+	decide(command);
+}
+
+static void test_a_superseded_removal_is_in_both_journals(void **state)
+{
 	(void)state;
 	transfer = BY_WINDOW;
 	remove_and_change(site, hub);
@@ -137,9 +145,7 @@ static void test_a_superseded_removal_is_in_both_journals(void **state)
 	expect_open(0);
 	assert_int_equal(count_listed(HUB), 1);
 	assert_int_equal(count_listed(BERLIN), 1);
-	assert_int_equal(
-		sscanf(strstr(answer, "\"id\""), "\"id\": \"%20[0-9.]", strchr(command, 0)), 1);
-	decide(command);
+	restore_first();
 	assert_false(shows(site, BINDING, "subjects"));
 	finish();
 }
@@ -309,6 +315,9 @@ static void test_a_certificate_and_its_key_come_from_one_write(void **state)
 	decide("conflicts resolve " SECRET " --take hub --column data[tls.crt]");
 	assert_true(shows(site, SECRET, TLS("replaced", "new")));
 	assert_int_equal(count_open(site), 0);
+	ask(BERLIN, "conflicts list --all --output json");
+	restore_first();
+	assert_true(shows(site, SECRET, TLS("renewed", "old")));
 	finish();
 }
 

@@ -52,6 +52,23 @@ static void test_a_removed_field_has_no_manager(void **state)
 	expect_combined();
 }
 
+static void test_a_new_manager_loses_what_the_other_side_has_changed(void **state)
+{
+	(void)state;
+	transfer = BY_WINDOW;
+	start_twin("{}");
+	start_api(WEB);
+	put_web(hub, "", "app:1", ",\"paused\":false");
+	deliver();
+	put_web(hub, MANAGERS(HELM("2", OWNS("a") "," OWNS("paused"))), "app:2",
+		",\"paused\":false");
+	put_web(site, "", "app:1", PAUSED);
+	deliver();
+	serve_api();
+	assert_true(shows(site, WEB, HELM("2", OWNS("a"))));
+	expect_combined();
+}
+
 static void test_the_manager_of_a_losing_edit_takes_no_field(void **state)
 {
 	(void)state;
@@ -100,6 +117,7 @@ int main(void)
 		cmocka_unit_test(test_each_field_stays_with_the_manager_that_set_it),
 		cmocka_unit_test(test_a_manager_keeps_the_fields_that_it_took_on_both_sides),
 		cmocka_unit_test(test_a_removed_field_has_no_manager),
+		cmocka_unit_test(test_a_new_manager_loses_what_the_other_side_has_changed),
 		cmocka_unit_test(test_the_manager_of_a_losing_edit_takes_no_field),
 		cmocka_unit_test(test_an_outdated_manager_does_not_win_without_an_api_server),
 		cmocka_unit_test(test_a_manager_outlives_its_losing_spec),

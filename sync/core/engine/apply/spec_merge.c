@@ -4,12 +4,10 @@
 #include "shim/base/slice.h"
 #include "sync/core/codec/managers.h"
 #include "sync/core/codec/template_generation.h"
+#include "sync/core/engine/apply/common_ancestor.h"
 #include "sync/core/ledger/combination.h"
-#include "sync/core/ledger/journal.h"
-#include "sync/core/ledger/unseen.h"
 #include "sync/core/merge/combinable.h"
 #include "sync/core/merge/ownership.h"
-#include "sync/core/merge/removal.h"
 #include "sync/core/merge/view.h"
 
 #define WHY_MANIFESTS \
@@ -79,144 +77,23 @@ static enum err merge_ownership(struct spec_merge *spec_merge, const struct poli
 	return e ? e : take_write(spec_merge, policy, &state);
 }
 
-/* --- the proof of the ancestor ---------------------------------------------------------------- */
-
-static bool has_version(const struct state *state, const struct spec_base *base,
-			const struct dot *dot)
-{
-	return state->count == 1 && combinable_has_version(state, base->field, dot);
-}
-
-/* Whether a client of the twin has replaced the base without having seen it. */
-static bool is_base_unseen(const struct spec_merge *spec_merge, const struct spec_base *base,
-			   const struct column_id *id)
-{
-	const struct sibling version = {base->dot, base->stamp,
-					base->value.size ? base->value : REMOVAL_LOST};
-
-	return unseen_has(spec_merge->passing->entry->unseen, id, &version);
-}
-
-/* The hub may have merged the site's writes after its own.  It then has `first` in its context, and
- * no longer shows whether a base from the site was held. */
-static bool started_from_base(const struct spec_merge *spec_merge, const struct spec_base *base,
-			      const struct column_id *id, const struct dot *write)
-{
-	const struct greeting *greeting = &spec_merge->merge->gating->greeting;
-	const struct side *hub = &spec_merge->hub;
-	bool is_base_of_hub = !actor_compare(&base->dot.actor, &base->hub);
-
-	if (actor_compare(&write->actor, &base->hub) || has_version(hub->state, base, &base->dot) ||
-	    is_base_unseen(spec_merge, base, id))
-		return false;
-	if (!context_has(hub->context, &base->first))
-		return true;
-	if (is_base_of_hub && has_version(hub->state, base, &base->first))
-		return true;
-	return (is_base_of_hub || greeting->was_shown) && vector_has(&greeting->vector, write) &&
-	       !vector_has(&greeting->vector, &base->first);
-}
-
-/* Records in the bases which of the twin's new writes are proven.  Returns whether there is any new
- * write of a field that has a base. */
-static bool prove_ancestors(const struct spec_merge *spec_merge, struct spec_bases *bases)
-{
-	const struct passing *passing = spec_merge->passing;
-	struct actor self = identity_self(spec_merge->merge->engine->stamper->identity);
-	struct field_versions_found versions;
-	bool is_changed = false;
-
-	for (size_t at = 0; combinable_next_conflict(passing->merged, &at, &versions);) {
-		struct spec_base *base = spec_base_find(bases, versions.cell->id.field);
-		const struct dot *theirs =
-			&versions.list[!actor_compare(&versions.list->dot.actor, &self)].dot;
-
-		if (!base || base->is_void || has_version(passing->old, base, theirs))
-			continue;
-		/* The twin had the site's version in a conflict, and did not show it. */
-		if (base->combined_at &&
-		    unseen_has_digest(passing->entry->unseen, base->combined_from))
-			base->first.revision = base->combined_at;
-		base->is_void = actor_compare(&base->first.actor, &self) ||
-				!started_from_base(spec_merge, base, &versions.cell->id, theirs);
-		base->peer = *theirs;
-		base->outcome = bytes_of(NULL, 0);
-		is_changed = true;
-	}
-	return is_changed;
-}
-
-/* --- a write of the twin during the wait ------------------------------------------------------ */
-
-/* An operator's resolution writes only values that the object had, and must stand. */
-static bool has_new_edit(const struct passing *passing)
-{
-	const struct birth *birth = passing->merged->births;
-
-	for (size_t i = 0; i < birth->count; i++) {
-		const struct cell *cell = &birth->cells[i];
-		const struct cell *old = birth_cell(passing->old->births, &cell->id);
-		bool is_known = false;
-
-		for (size_t j = 0; old && j < old->count; j++)
-			is_known |= bytes_equal(old->siblings[j].value, cell->siblings->value);
-		if (!is_known && journal_is_edit(&cell->id) && !column_is_account(&cell->id))
-			return true;
-	}
-	return false;
-}
-
-/* Returns the version that the twin's client has not seen, if it has seen the other one. */
-static const struct sibling *find_overlooked(const struct passing *passing,
-					     const struct combined_field *field)
-{
-	const struct sibling *ours = &field->versions[COMBINE_OURS];
-	const struct sibling *theirs = &field->versions[COMBINE_THEIRS];
-	const struct field_versions_found now =
-		combinable_versions(passing->merged, field->id.field);
-	bool is_ours = unseen_has(passing->entry->unseen, &field->id, ours);
-
-	if (now.count != 1 || !now.cell || !column_id_equal(&now.cell->id, &field->id) ||
-	    actor_compare(&now.list->dot.actor, &field->base->hub) || !ours->value.size ||
-	    !theirs->value.size ||
-	    is_ours == unseen_has(passing->entry->unseen, &field->id, theirs))
-		return NULL;
-	return is_ours ? ours : theirs;
-}
-
-/* The twin shows one of the two versions until the combination arrives, and a write there replaces
+/* The twin shows one of two versions until the combination arrives, and a write there replaces
  * both.  The site writes the other version again, so that it is combined with that write. */
 static enum err keep_overlooked(struct spec_merge *spec_merge, const struct policy *policy,
-				struct spec_bases *bases, bool *is_changed)
+				struct spec_base *base, struct bytes overlooked)
 {
-	const struct passing *passing = spec_merge->passing;
-	struct merge *merge = spec_merge->merge;
-	struct combination waiting;
-	enum err e = ERR_OK;
+	struct state state = *spec_merge->state;
+	const struct cell *cell = combinable_versions(&state, base->field).cell;
+	struct sibling write;
+	enum err e = begin_write(spec_merge, &write);
 
-	if (!combination_find(passing->old, bases, &waiting) ||
-	    !dot_equal(&passing->old->births->dot, &passing->merged->births->dot) ||
-	    !combination_is_possible(passing->merged) || !has_new_edit(passing))
-		return ERR_OK;
-	for (size_t i = 0; !e && i < waiting.count; i++) {
-		const struct combined_field *field = &waiting.fields[i];
-		const struct sibling *overlooked = find_overlooked(passing, field);
-		struct state state = *spec_merge->state;
-		struct sibling write;
-
-		if (!overlooked)
-			continue;
-		field->base->peer = combinable_versions(&state, field->id.field).list->dot;
-		e = begin_write(spec_merge, &write);
-		write.value = overlooked->value;
-		field->base->latest = write.dot;
-		*is_changed = true;
-		if (!e)
-			e = combinable_add(&state, &field->id, &write, &merge->arena);
-		if (!e)
-			e = take_write(spec_merge, policy, &state);
-	}
-	return e;
+	write.value = overlooked;
+	base->peer = cell->siblings->dot;
+	base->first = base->latest = write.dot;
+	base->combined_at = 0;
+	if (!e)
+		e = combinable_add(&state, &cell->id, &write, &spec_merge->merge->arena);
+	return e ? e : take_write(spec_merge, policy, &state);
 }
 
 /* --- what prevents a combination -------------------------------------------------------------- */
@@ -299,9 +176,15 @@ static enum err prepare_combination(struct spec_merge *spec_merge, const struct 
 				    &former);
 	if (e)
 		return e;
-	is_new = prove_ancestors(spec_merge, &bases);
-	if (combination_is_held(&former))
-		e = keep_overlooked(spec_merge, policy, &bases, &is_new);
+	is_new = ancestors_prove(spec_merge, &bases);
+	for (size_t i = 0; !e && i < bases.count; i++) {
+		struct bytes overlooked = ancestor_find_overlooked(spec_merge, &bases.list[i],
+								   combination_is_held(&former));
+
+		is_new |= overlooked.size > 0;
+		if (overlooked.size)
+			e = keep_overlooked(spec_merge, policy, &bases.list[i], overlooked);
+	}
 	if (e)
 		return e;
 	is_ready = combination_find(passing->merged, &bases, &combination);
@@ -324,7 +207,7 @@ static enum err decide_edited(struct spec_merge *spec_merge, const struct key_po
 	enum err e = ERR_OK;
 
 	if (spec_base_is_of_kind(&policy->subject) &&
-	    !(state_is_settled(passing->merged) && state_is_settled(passing->old)))
+	    (!state_is_settled(passing->merged) || passing->entry->unseen.size))
 		e = prepare_combination(spec_merge, &policy->policy, &passing->awaits_combination);
 	has_versions = !state_is_settled(passing->merged);
 	if (!e)

@@ -2,16 +2,15 @@
 /* spec_merge.h - what a site does during a merge if it has changed the same object as its twin.
  *
  * If both have changed a combinable field, the site tries to prove that the twin's write started
- * from the base (sync/core/ledger/spec_base.h): it must have seen the base, and none of the site's
- * writes since.  It then holds the twin's change for the combiner (sync/core/engine/combine), so
- * that its controllers never act on the version that would have lost.  Without that proof, or if a
- * gate would hold the twin's version, the conflict stays.
+ * from the base (common_ancestor.h).  It then holds the twin's change for the combiner
+ * (sync/core/engine/combine), so that its controllers never act on the version that would have
+ * lost.  Without that proof, or if a gate would hold the twin's version, the conflict stays.
  *
  * The site also makes a write of its own in the row of the merge.  To the hub that is an ordinary
  * write, so all releases select the same effective value.
  *
- * - A version that waits for its combination is written again if a client of the twin has replaced
- *   it without having seen it.
+ * - A version is written again if a client of the twin has replaced it without having seen it,
+ *   before it could be combined.
  * - The versions of each entry in managedFields are merged (sync/core/merge/ownership.h).  For a
  *   change that waits for its combination, that happens when the wait ends.
  * - A DaemonSet whose template changes gets a new number, so that its Pods roll
