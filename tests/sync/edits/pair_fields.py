@@ -52,12 +52,15 @@ def unordered(found):
 
 
 def owners(value):
-    """Returns managedFields in the form of fields(), with the manager and the operation at the start of each path."""
+    """Returns managedFields in the form of fields(), with the manager and the operation at the start of each path.
+
+    It omits who owns a map or a list apart from its contents. That is whoever happened to add the first entry."""
     def paths(tree, path):
         if not tree:
             yield path
         for name, inner in tree.items():
-            yield from paths(inner, (*path, name))
+            if name != "." or path[-1].startswith("k:"):
+                yield from paths(inner, (*path, name))
     return {path: "owned" for entry in value["metadata"].get("managedFields", [])
             if entry["manager"] != "kube-apiserver"
             for path in paths(entry.get("fieldsV1", {}), (entry["manager"], entry["operation"]))}

@@ -30,7 +30,7 @@ def may_return(variant, oracle, path):
     """A label or taint stays if one side changes it while the other removes it. In release 0.7.0, any field does."""
     field = sync_field(oracle.kind, path)
     return field in oracle.removed_fields() and (
-        variant == "old-site" or field[:2] in (("metadata", "labels"), ("spec", "taints")))
+        variant.startswith("old") or field[:2] in (("metadata", "labels"), ("spec", "taints")))
 
 
 def template_of(value):
@@ -55,7 +55,7 @@ def kind_faults(run, name, site):
     if value["kind"] == "Service":
         if new := allocations(value).items() - allocations(edited[0]).items() - allocations(edited[1]).items():
             yield f"neither side has allocated {new}"
-    if (tied := KINDS[site.kind].tied) and run.variant != "old-site":
+    if (tied := KINDS[site.kind].tied) and not run.variant.startswith("old"):
         entries = [[each["data"].get(key) for key in tied] for each in (value, *edited)]
         if entries[0] not in entries[1:]:
             yield f"the entries {tied} come from different writes"
@@ -90,6 +90,8 @@ class Judge:
             if self.is_refused(case) and not KINDS[case.kind].tied:
                 return CONFLICT
             return MERGE if oracle.commutes and is_known else EITHER
+        if variant == "old-hub" and KINDS[case.kind].tied:
+            return EITHER
         if self.is_refused(case) or oracle.has_rival_manifests():
             return CONFLICT
         if variant in ("no-credential", "gate") and oracle.needs_combination():
@@ -142,7 +144,8 @@ class Judge:
                         if "kedge" in entry["manager"]]:
             yield f"managedFields has an entry of {managers[0]}"
         differences = [changes(each.owners, owners(value)) for each in self.oracle(case).matching(fields(value))]
-        if is_combined and differences and all(differences):
+        # An API server records no manager for an update of an object without managedFields.
+        if is_combined and case.mode != "cleared" and differences and all(differences):
             yield "the owners differ from those on one API server: " + describe(min(differences, key=len))
 
     def judge(self, run, combined):
