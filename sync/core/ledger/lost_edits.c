@@ -280,6 +280,25 @@ enum err lost_edits_note_merge(const struct ending *ending, struct bytes unseen,
 			       loss);
 }
 
+enum err lost_edits_note_saved(const struct lost_key *key, struct loss saved)
+{
+	struct lost_update update;
+	enum err e;
+
+	if (!loss_is_any(&saved))
+		return ERR_OK;
+	e = lost_update_begin(&update, key->stamper, key->apply);
+	for (enum lost_side side = 0; !e && side < LOST_SIDES; side++) {
+		const struct lost_entry *entry = lost_table_find(&update.table, key->key, side);
+
+		if (entry && entry->phase == LOST_WARNS && entry->stamp != saved.stamps[side])
+			saved.stamps[side] = 0;
+	}
+	if (!e)
+		lost_table_add_loss(&update.table, key->key, &saved, LOST_ENDED);
+	return lost_update_end(&update, e);
+}
+
 static enum err advance(const struct lost_key *key, enum lost_phase phase)
 {
 	struct lost_update update;

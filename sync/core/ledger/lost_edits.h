@@ -54,6 +54,9 @@ enum err lost_edits_note_value(const struct lost_key *key, const struct field_va
  * in `unseen` (unseen.h).  It uses the `seen` of the ending, but not its `by`. */
 enum err lost_edits_note_merge(const struct ending *ending, struct bytes unseen,
 			       const struct state *old, const struct state *merged);
+/* The peer reports these edits as lost, but a combination includes them.  This acknowledges them,
+ * unless that would also acknowledge another edit. */
+enum err lost_edits_note_saved(const struct lost_key *key, struct loss saved);
 /* A client that creates or deletes a record of a Helm release ends the release's conflict. */
 enum err lost_edits_note_client(struct stamper *stamper, struct space_apply *apply,
 				const struct stamp_row *row);

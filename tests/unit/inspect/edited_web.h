@@ -53,6 +53,15 @@ static inline size_t count_listed(size_t server)
 	return count_in("conflicts");
 }
 
+static inline void expect_no_lost_edit(void)
+{
+	for (size_t server = HUB; server <= BERLIN; server++) {
+		ask(server, "conflicts acknowledge --all --dry-run --output json");
+		says("\"keys\"");
+		assert_int_equal(count_in("keys"), 0);
+	}
+}
+
 static inline void expect_combined(void)
 {
 	serve_api();
@@ -61,11 +70,7 @@ static inline void expect_combined(void)
 	assert_false(shows(site, WEB, "kedge"));
 	assert_int_equal(count_listed(HUB) + count_listed(BERLIN), 0);
 	assert_int_equal(api.events, api.puts);
-	for (size_t server = HUB; server <= BERLIN; server++) {
-		ask(server, "conflicts acknowledge --all --dry-run --output json");
-		says("\"keys\"");
-		assert_int_equal(count_in("keys"), 0);
-	}
+	expect_no_lost_edit();
 	finish();
 }
 

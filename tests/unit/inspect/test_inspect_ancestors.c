@@ -211,7 +211,7 @@ static void test_a_combination_undoes_no_edit(void **state)
 			take_step();
 		set_link(false);
 		rig.spy = NULL;
-		/* The site can write an overlooked version again, which the hub's gate holds too. */
+		/* The hub's gate also holds a version that the site writes again. */
 		for (int round = 0; round < 3; round++) {
 			deliver();
 			ask(HUB, "pending approve --all");

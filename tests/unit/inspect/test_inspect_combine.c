@@ -71,6 +71,12 @@ static void expect_three_edits(void)
 	assert_true(shows(hub, WEB, "app:2") && shows(hub, WEB, "paused") &&
 		    shows(hub, WEB, "minReadySeconds"));
 	assert_int_equal(count_open(site) + count_open(hub), 0);
+	rig_connect(&rig, HUB, BERLIN);
+	for (unsigned i = 0; i < 4; i++) /* The tables of lost edits follow the objects. */
+		run();
+	part();
+	rig.link_count = 0;
+	expect_no_lost_edit();
 	finish();
 }
 
@@ -92,6 +98,19 @@ static void test_a_write_of_the_twin_meanwhile_is_combined_too(void **state)
 			assert_true(shows(site, WEB, "paused") && shows(site, WEB, "app:1"));
 			expect_three_edits();
 		}
+}
+
+static void test_the_site_can_write_after_the_twin_meanwhile(void **state)
+{
+	(void)state;
+	transfer = BY_WINDOW;
+	edit_apart("{}", hub);
+	deliver();
+	edit_again_in_twin(HUB);
+	put_web(site, "", "app:1", PAUSED ",\"revisionHistoryLimit\":1");
+	serve_api();
+	assert_true(shows(site, WEB, "revisionHistoryLimit"));
+	expect_three_edits();
 }
 
 static void test_a_write_of_the_twin_before_the_combination_arrives_is_combined(void **state)
@@ -369,6 +388,7 @@ int main(void)
 		cmocka_unit_test(
 			test_a_write_of_the_twin_before_the_combination_arrives_is_combined),
 		cmocka_unit_test(test_a_conflict_that_only_the_twin_had_is_combined),
+		cmocka_unit_test(test_the_site_can_write_after_the_twin_meanwhile),
 		cmocka_unit_test(test_a_resolution_at_the_hub_meanwhile_stands),
 		cmocka_unit_test(test_an_outdated_combination_is_not_stored),
 		cmocka_unit_test(test_a_removed_list_and_an_absent_one_are_combined),

@@ -3,6 +3,7 @@
 
 #include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/journal.h"
+#include "sync/core/ledger/lost_edits.h"
 #include "sync/core/ledger/unseen.h"
 #include "sync/core/merge/choice.h"
 #include "sync/core/merge/combinable.h"
@@ -23,6 +24,23 @@ static bool is_named_unseen(const struct spec_merge *spec_merge, const struct co
 	struct bytes unseen = spec_merge->passing->entry->unseen;
 
 	return unseen_has(unseen, id, version) && !unseen_has_every_value(unseen);
+}
+
+/* An acknowledgment would also cover an older edit that is still in another conflict. */
+static void note_saved(struct spec_merge *spec_merge, const struct sibling *version)
+{
+	const struct scope *scope = spec_merge->merge->engine->stamper->scope;
+	const struct birth *birth = spec_merge->state->births;
+
+	for (size_t i = 0; i < birth->count; i++) {
+		const struct cell *cell = &birth->cells[i];
+
+		if (cell->count > 1 && !combinable_is(&cell->id) && journal_is_edit(&cell->id) &&
+		    !column_is_account(&cell->id) &&
+		    !bytes_equal(cell->siblings[0].value, cell->siblings[1].value))
+			return;
+	}
+	spec_merge->saved.stamps[lost_edits_side(scope, &version->dot)] = version->stamp;
 }
 
 /* Whether a client of the twin has replaced the base without having seen it. */
@@ -59,20 +77,22 @@ static bool started_from_base(const struct spec_merge *spec_merge, const struct 
  * replaced them, the one that it saw is the base, and the site's first write since then is the
  * combination.  Returns whether the client saw the site's version.  That must have been the only
  * one, because an earlier one would leave the same evidence. */
-static bool follow_twin(const struct spec_merge *spec_merge, struct spec_base *base,
+static bool follow_twin(struct spec_merge *spec_merge, struct spec_base *base,
 			const struct column_id *id)
 {
-	const struct sibling *ours = &base->combined;
+	const struct sibling *ours = &base->combined,
+			     theirs = {base->dot, base->stamp, base->value};
 	bool is_ours_unseen, takes_ours;
 
 	if (!base->combined_at || !ours->value.size)
 		return false;
 	is_ours_unseen = is_named_unseen(spec_merge, id, ours);
 	takes_ours = !is_ours_unseen && ours->dot.revision == base->first.revision &&
-		     is_named_unseen(spec_merge, id,
-				     &(struct sibling){base->dot, base->stamp, base->value});
-	if (is_ours_unseen || takes_ours)
+		     is_named_unseen(spec_merge, id, &theirs);
+	if (is_ours_unseen || takes_ours) {
 		base->first.revision = base->combined_at;
+		note_saved(spec_merge, takes_ours ? &theirs : ours);
+	}
 	if (takes_ours) {
 		base->dot = ours->dot;
 		base->stamp = ours->stamp;
@@ -81,7 +101,7 @@ static bool follow_twin(const struct spec_merge *spec_merge, struct spec_base *b
 	return takes_ours;
 }
 
-bool ancestors_prove(const struct spec_merge *spec_merge, struct spec_bases *bases)
+bool ancestors_prove(struct spec_merge *spec_merge, struct spec_bases *bases)
 {
 	const struct passing *passing = spec_merge->passing;
 	struct actor self = identity_self(spec_merge->merge->engine->stamper->identity);
@@ -157,8 +177,8 @@ static const struct sibling *find_unseen(const struct spec_merge *spec_merge,
 	return is_ours_unseen ? ours : theirs;
 }
 
-struct bytes ancestor_find_overlooked(const struct spec_merge *spec_merge,
-				      const struct spec_base *base, bool is_waiting)
+struct bytes ancestor_find_overlooked(struct spec_merge *spec_merge, const struct spec_base *base,
+				      bool is_waiting)
 {
 	const struct passing *passing = spec_merge->passing;
 	const struct actor self = identity_self(spec_merge->merge->engine->stamper->identity);
@@ -175,8 +195,9 @@ struct bytes ancestor_find_overlooked(const struct spec_merge *spec_merge,
 	    column_id_equal(&now.cell->id, &old.cell->id) &&
 	    !actor_compare(&now.list->dot.actor, &base->hub))
 		found = find_unseen(spec_merge, base, &old, is_waiting);
-	return found && !bytes_equal(found->value, now.list->value) &&
-			       combination_is_possible(passing->merged) && has_new_edit(passing)
-		       ? found->value
-		       : bytes_of(NULL, 0);
+	if (!found || bytes_equal(found->value, now.list->value) ||
+	    !combination_is_possible(passing->merged) || !has_new_edit(passing))
+		return bytes_of(NULL, 0);
+	note_saved(spec_merge, found);
+	return found->value;
 }

@@ -39,7 +39,8 @@ struct one {
 	size_t unknown_count;
 	bool has_own_write; /* Its dot follows the unknown ones (spec_merge.h). */
 	bool changed;
-	bool is_shed; /* versions were set aside: overflow.h */
+	bool is_shed;	   /* versions were set aside: overflow.h */
+	struct loss saved; /* spec_merge.h */
 	struct visible visible;
 	bool has_token;		 /* in `visible`, as an overlay */
 	struct held_record held; /* without a reason: it is shown */
@@ -167,8 +168,6 @@ static enum err note_ended(struct one *one, const struct state *theirs)
 	if (!e && !mistake(&stamper->config, MISTAKE_ONE_JOURNAL))
 		e = journal_superseded(&ending, &merge->peer.site, overflow_unseen(one->entry),
 				       &one->old, &one->merged);
-	if (!e)
-		e = lost_edits_note_merge(&ending, one->entry->unseen, &one->old, &one->merged);
 	ending.by = (struct dot){identity_self(stamper->identity), 0};
 	ending.seen = &one->here;
 	if (!e)
@@ -389,7 +388,19 @@ static enum err decide(struct one *one, struct passing *passing)
 
 	one->unknown[one->unknown_count] = spec.write.dot;
 	one->has_own_write = spec.write.dot.revision;
+	one->saved = spec.saved;
 	return e;
+}
+
+/* This follows the decision, in which the site can write a lost value again. */
+static enum err note_lost_edits(struct one *one)
+{
+	const struct lost_key key = {one->merge->engine->stamper, one->merge->apply,
+				     one->entry->key};
+	const struct ending ending = {key.stamper, key.apply, key.key, .seen = &one->there};
+	enum err e = lost_edits_note_merge(&ending, one->entry->unseen, &one->old, &one->merged);
+
+	return e ? e : lost_edits_note_saved(&key, one->saved);
 }
 
 static enum err merge_one(struct one *one)
@@ -410,6 +421,8 @@ static enum err merge_one(struct one *one)
 	passing.unknown_count = one->unknown_count;
 	e = one->is_recovered ? recovery_decide(merge, &passing, &one->held)
 			      : decide(one, &passing);
+	if (!e)
+		e = note_lost_edits(one);
 	if (!e)
 		e = write_row(one);
 	if (!e)

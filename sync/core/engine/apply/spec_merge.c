@@ -96,6 +96,27 @@ static enum err keep_overlooked(struct spec_merge *spec_merge, const struct poli
 	return e ? e : take_write(spec_merge, policy, &state);
 }
 
+/* The site's clients must replace the new version when they write behind the hold. */
+static enum err update_view(const struct spec_merge *spec_merge, struct held_record *held)
+{
+	const struct birth *birth = spec_merge->state->births;
+	struct arena *arena = &spec_merge->merge->arena;
+	struct state view;
+	enum err e = held_record_view(held, arena, &view);
+
+	for (size_t i = 0; !e && view.count == 1 && i < birth->count; i++) {
+		const struct cell *cell = &birth->cells[i],
+				  *seen = birth_cell(view.births, &cell->id);
+
+		for (size_t j = 0; !e && seen && seen->count == 1 && j < cell->count; j++)
+			if (dot_equal(&cell->siblings[j].dot, &spec_merge->write.dot) &&
+			    bytes_equal(cell->siblings[j].value, seen->siblings->value))
+				e = combinable_overwrite(&view, &cell->id, &cell->siblings[j],
+							 arena);
+	}
+	return e || !view.count ? e : held_record_set_view(held, &view, arena);
+}
+
 /* --- what prevents a combination -------------------------------------------------------------- */
 
 /* The site has applied a manifest with this manager since the base, and the entry has a version
@@ -215,7 +236,9 @@ static enum err decide_edited(struct spec_merge *spec_merge, const struct key_po
 	if (e || (ret_held->why.size && ret_held->cause == HELD_UNFIT))
 		return e;
 	spec_merge->merge->counts.combination_holds += combination_is_held(ret_held);
-	if (has_versions && !combination_is_held(ret_held))
+	if (spec_merge->write.dot.revision && ret_held->why.size)
+		e = update_view(spec_merge, ret_held);
+	if (!e && has_versions && !combination_is_held(ret_held))
 		e = merge_ownership(spec_merge, &policy->policy);
 	if (!e && slice_is(policy->subject.key.resource, "daemonsets") &&
 	    spec_base_is_of_kind(&policy->subject))

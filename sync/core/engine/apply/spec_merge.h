@@ -21,6 +21,7 @@
 #define SYNC_CORE_ENGINE_APPLY_SPEC_MERGE_H
 
 #include "sync/core/engine/gate/gate.h"
+#include "sync/core/ledger/lost_table.h"
 
 struct spec_merge {
 	struct merge *merge;
@@ -30,6 +31,8 @@ struct spec_merge {
 	struct state *state;
 	struct visible *visible;
 	struct sibling write; /* Its revision is 0 if there is none. */
+	struct loss
+		saved; /* the edits that the twin has replaced unseen, but that the site still has */
 };
 
 /* Takes the place of gate_decide() for any key. */
