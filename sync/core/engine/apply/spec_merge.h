@@ -32,7 +32,7 @@ struct spec_merge {
 	struct visible *visible;
 	struct sibling write; /* Its revision is 0 if there is none. */
 	struct loss
-		saved; /* the edits that the twin has replaced unseen, but that the site still has */
+		saved; /* edits that the twin has replaced unseen, but that the site still has */
 };
 
 /* Takes the place of gate_decide() for any key. */
