@@ -58,6 +58,16 @@ static enum err stamp_as_new(struct open_key *open)
 	return e;
 }
 
+/* A new incarnation may have begun while the change was held. */
+static void cut_own_writes(const struct identity *identity, int64_t last, struct vector *vector)
+{
+	for (size_t i = 0; i < identity->count; i++) {
+		const struct incarnation *of = &identity->incarnations[i];
+
+		vector_cut(vector, &(struct actor){of->site, of->number}, last);
+	}
+}
+
 /* Writes that local clients made while a deletion was pending are deleted with the object, and are
  * kept in the journal.  That also holds for a deletion that only sets the deletionTimestamp. */
 static enum err end_view(struct open_key *open)
@@ -82,7 +92,7 @@ static enum err end_view(struct open_key *open)
 	e = held_record_view(&held, &open->arena, &view);
 	if (!e)
 		e = state_add_dots(&view, &seen);
-	vector_cut(&seen, &self, held.revision);
+	cut_own_writes(stamper->identity, held.revision, &seen);
 	if (!e)
 		e = journal_ended(&ending, &view, &open->state);
 	if (!e)
