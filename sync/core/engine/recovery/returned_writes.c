@@ -83,13 +83,35 @@ static bool has_replaced_birth(const struct narrowing *narrowing, const struct b
 	return false;
 }
 
-static bool has_replaced_value(const struct narrowing *narrowing, const struct cell *held,
-			       const struct cell *other, hlc_stamp stamp)
+static bool has_unseen_successor(const struct cell *cell, const struct sibling *of,
+				 const struct context *context)
 {
-	for (size_t i = 0; i < other->count; i++)
-		if (other->siblings[i].stamp < stamp && !cell_has(held, &other->siblings[i].dot) &&
-		    context_has(narrowing->holder->context, &other->siblings[i].dot))
+	for (size_t i = 0; i < cell->count; i++)
+		if (cell->siblings[i].stamp > of->stamp &&
+		    !context_has(context, &cell->siblings[i].dot))
 			return true;
+	return false;
+}
+
+/* Whether the other side still has the value that `own` replaced.  The two may instead have been
+ * concurrent, and a later write at each side has replaced one of them.  If such a write exists,
+ * `own` needs the mark of a doubted write. */
+static bool has_replaced_value(const struct narrowing *narrowing, const struct cell *held,
+			       const struct cell *other, const struct sibling *own)
+{
+	const struct context *holders = narrowing->holder->context;
+	bool is_doubted = loss_record_is_doubted(narrowing->context->vector, &own->dot);
+
+	if (!is_doubted && has_unseen_successor(other, own, holders))
+		return false;
+	for (size_t i = 0; i < other->count; i++) {
+		const struct sibling *older = &other->siblings[i];
+
+		if (older->stamp < own->stamp && !cell_has(held, &older->dot) &&
+		    context_has(holders, &older->dot) &&
+		    (is_doubted || !has_unseen_successor(held, older, narrowing->context)))
+			return true;
+	}
 	return false;
 }
 
@@ -103,7 +125,7 @@ static enum err narrow_cell(const struct narrowing *narrowing, const struct cell
 
 		if (!cell_has(other, &sibling->dot) &&
 		    vector_has(narrowing->context->vector, &sibling->dot) &&
-		    has_replaced_value(narrowing, held, other, sibling->stamp))
+		    has_replaced_value(narrowing, held, other, sibling))
 			e = cut_before(narrowing, &sibling->dot);
 	}
 	return e;
