@@ -82,7 +82,7 @@ static void observe(struct sim_site *site, const struct log_row *row)
 	read_state(site, key, row, shown, !row->merged, &reading);
 	removal_note_row(site, key, row, &reading);
 	if (row->merged)
-		oracle_adopt(&site->world->oracle, &held->facts, &reading.facts);
+		oracle_adopt(&site->world->oracle, site->number, &held->facts, &reading.facts);
 	else
 		note_write(site, key, row, &reading);
 	hold(held, row, &reading);

@@ -309,7 +309,7 @@ static void observe_core(struct observing *observing, unsigned key, const struct
 		kept_check_return(site, key, &reading.facts);
 		kept_note_merge(site, key, &reading.facts);
 		edits_note_merge(site, key, &reading.facts);
-		oracle_adopt(&site->world->oracle, &held->facts, &reading.facts);
+		oracle_adopt(&site->world->oracle, site->number, &held->facts, &reading.facts);
 	}
 	if (!row->merged)
 		observe_write(site, key, row, &reading);

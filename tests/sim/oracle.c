@@ -369,7 +369,7 @@ static void adopt(struct oracle *oracle, const struct fact *fact, const struct f
 	facts_sort(&write->taken);
 }
 
-void oracle_adopt(struct oracle *oracle, const struct fact_set *before,
+void oracle_adopt(struct oracle *oracle, unsigned site, const struct fact_set *before,
 		  const struct fact_set *after)
 {
 	for (size_t i = 0; i < after->count; i++) {
@@ -381,8 +381,9 @@ void oracle_adopt(struct oracle *oracle, const struct fact_set *before,
 			continue;
 		if (!facts_have(&oracle->writes[fact->write].made, fact))
 			adopt(oracle, fact, former);
-		/* A site that holds the object under both names has not renamed it here. */
-		if (facts_have_birth(before, fact->birth) && facts_have_birth(after, former->birth))
+		/* Only the rename itself shows which values the object had lost by then. */
+		if (birth->site != site || facts_have_birth(before, fact->birth) ||
+		    facts_have_birth(after, former->birth))
 			continue;
 		for (size_t j = 0; j < birth->made.count; j++)
 			if (!facts_have(after, &birth->made.list[j]))

@@ -118,8 +118,8 @@ unsigned oracle_alias(struct oracle *oracle, unsigned number, const struct actor
 void oracle_restamp(struct oracle *oracle, unsigned number, const struct actor *actor);
 
 /* An object that its site told again took along what others had written into it: these values are
- * that site's from then on.  Before and after: what the site held of the key. */
-void oracle_adopt(struct oracle *oracle, const struct fact_set *before,
+ * that site's from then on.  Before and after: what `site` held of the key. */
+void oracle_adopt(struct oracle *oracle, unsigned site, const struct fact_set *before,
 		  const struct fact_set *after);
 
 /* The write that a dot names where `site` says so; WRITES_MAX: none. */
