@@ -73,9 +73,30 @@ static bool find_lead(struct view *view, bool (*belongs)(const struct column_id 
 	return true;
 }
 
+/* A write under a rule that is not atomic can change the type without being a whole version. */
+static bool hides_uid(const struct view *view, const struct lead *lead)
+{
+	bool has_uid = false;
+
+	for (size_t i = 0; i < view->pool_count; i++) {
+		const struct cell *cell = view->pool[i];
+
+		for (size_t j = 0; is_metadata(&cell->id, "uid") && j < cell->count; j++) {
+			if (!lead_hides(lead, &cell->siblings[j]))
+				return false;
+			has_uid = true;
+		}
+	}
+	return has_uid;
+}
+
 bool view_find_leads(struct view *view)
 {
-	return find_lead(view, is_type, &view->type) && find_lead(view, is_main_spec, &view->spec);
+	if (!find_lead(view, is_type, &view->type))
+		return false;
+	if (view->type.id && hides_uid(view, &view->type))
+		view->type.id = NULL;
+	return find_lead(view, is_main_spec, &view->spec);
 }
 
 /* --- who follows ------------------------------------------------------------------------------ */
