@@ -262,6 +262,19 @@ static bool has_from_copy(const struct comparing *comparing, int64_t common)
 	return false;
 }
 
+bool memory_lacks_own_writes(struct engine *engine, enum group group, const struct vector *theirs)
+{
+	const struct actor *self = &engine->clock.self;
+	struct vector gain = {0};
+	bool lacks = engine_gain(engine, group, theirs, &gain) != ERR_OK;
+
+	for (size_t i = 0; i < gain.count; i++)
+		lacks |= !memcmp(&gain.entries[i].actor.site, &self->site, SITE_BYTES) &&
+			 gain.entries[i].actor.incarnation != self->incarnation;
+	vector_fini(&gain);
+	return lacks;
+}
+
 /* --- proofs ----------------------------------------------------------------------------------- */
 
 static bool is_usable(const struct engine *engine, const struct chain_point *proof, int64_t common)

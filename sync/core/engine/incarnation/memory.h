@@ -29,6 +29,11 @@ struct memory {
 
 struct memory memory_compare(struct engine *engine, const struct hello *hello);
 
+/* Whether the peer has writes of another incarnation of this site that this server lacks.  They
+ * came from a copy, which may have deleted keys that both copies had and the peer never saw.  No
+ * window would mention those keys, so this server must compare states. */
+bool memory_lacks_own_writes(struct engine *engine, enum group group, const struct vector *theirs);
+
 /* The newest revision that a peer has acknowledged, and therefore has as this site wrote it. */
 int64_t memory_confirmed(const struct engine *engine);
 

@@ -344,7 +344,8 @@ static void start_pulls(struct engine_peer *peer)
 		/* Where another incarnation begins is the peer's to judge. */
 		pull->next = reconnects_cursor(peer, (enum group)group);
 		pull->on = pull->next > 0 && !rollback_is_due(peer->engine, group) &&
-			   !peer->engine->cover.is_stale[group];
+			   !peer->engine->cover.is_stale[group] &&
+			   !memory_lacks_own_writes(peer->engine, group, &peer->pushes[group].has);
 		pull->retrying = pull->is_told = false;
 		pull->wanted = !pull->on;
 		vector_fini(&pull->told);
