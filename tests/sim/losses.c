@@ -137,7 +137,9 @@ static void lose(struct sim_site *host, bool recovers, uint64_t seed)
 		site->disk_id = sim_disk_identity(host->disk);
 		history_fini(&site->now);
 		site->seen_events = 0;
-		if (!recovers)
+		if (recovers)
+			site->now.repaired_at = old_head + REPAIR_JUMP;
+		else
 			site->self = (struct actor){.incarnation = 0};
 	}
 	faults_forget(host);

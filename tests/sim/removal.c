@@ -316,6 +316,7 @@ static void note_taken_back(struct sim_site *hub, unsigned key, const struct fac
 	struct oracle *oracle = &hub->world->oracle;
 	struct known heard = {0}, missing = {0};
 	bool is_allowed = hub->world->keys[key].is_event ||
+			  hub->acked_at_join < hub->now.repaired_at ||
 			  is_ended_after(hub, key, hub->acked_at_join, NULL);
 
 	for (unsigned i = 0; i < oracle->count; i++) {

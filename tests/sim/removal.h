@@ -5,7 +5,8 @@
  * object that the site has and the hub lacks at that moment is not deleted at the site, unless a
  * client writes its key later or one of the two is restored.  The exception is an object that the
  * site has again only because it was restored.  Unless it is an Event, the hub takes an object back
- * only if a client of the hub ended an object of that key after the site's last acknowledgment. */
+ * only if a client of the hub ended an object of that key after the site's last acknowledgment, or
+ * if the hub has lost its records of such writes since then. */
 #ifndef TESTS_SIM_REMOVAL_H
 #define TESTS_SIM_REMOVAL_H
 

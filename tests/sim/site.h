@@ -87,6 +87,7 @@ struct history { /* what can be known of the site's past; a backup keeps one,
 	size_t event_count;
 	struct held_key held[KEYS_MAX];
 	int64_t head;
+	int64_t repaired_at; /* the head after a repair that lost all records; 0: none did */
 };
 
 void history_fini(struct history *history);
