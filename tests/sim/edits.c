@@ -17,6 +17,8 @@ struct edit {
 	bool is_delivered;    /* It was made in a twin, and the site has received it. */
 	bool is_only_at_site; /* ... and the twin was restored or purged since. */
 	bool is_exempt;
+	bool is_atomic;	     /* Its rule was `atomic`. */
+	bool is_repeated;    /* It is an unchanged label, which only that rule has written again. */
 	bool is_reborn;	     /* A client saw it, and kept it in a write that was a new birth. */
 	bool has_stale_peer; /* A server was restored since, and may have lost it. */
 };
@@ -41,21 +43,35 @@ static struct thing thing_of(const struct sim_site *site, unsigned key, bool is_
 
 /* --- what clients do -------------------------------------------------------------------------- */
 
-static struct edit *add_edit(struct world *world, unsigned key, struct field_value set)
+static struct key_policy policy_of(const struct sim_site *site, unsigned key)
 {
+	struct key_policy policy;
+
+	scope_policy(site->stamper->scope, bytes_of_string(site->world->keys[key].text), &policy);
+	return policy;
+}
+
+static struct edit *add_edit(const struct sim_site *site, unsigned key, struct field_value set)
+{
+	struct world *world = site->world;
+
 	world->edits = realloc(world->edits, (world->edit_count + 1) * sizeof(*world->edits));
 	assert(world->edits);
 	world->edits[world->edit_count] = (struct edit){
-		.write = world->oracle.count, .key = key, .set = set, .replaced_by = WRITES_MAX};
+		.write = world->oracle.count,
+		.key = key,
+		.set = set,
+		.replaced_by = WRITES_MAX,
+		.is_atomic = policy_of(site, key).policy.atomic,
+	};
 	return &world->edits[world->edit_count++];
 }
 
 /* Under this rule, each write is a new birth, and so a change of every label. */
 static bool is_update_wins(const struct sim_site *site, unsigned key)
 {
-	struct key_policy policy;
+	struct key_policy policy = policy_of(site, key);
 
-	scope_policy(site->stamper->scope, bytes_of_string(site->world->keys[key].text), &policy);
 	return policy.policy.update_wins &&
 	       !(policy.subject.rule->may_delete_win && site->stamper->peer_merges_nodes);
 }
@@ -79,6 +95,19 @@ static void note_seen(const struct sim_site *site, unsigned key, struct field_va
 	}
 }
 
+/* Under these rules, a write also writes the labels that it has not changed. */
+static void note_kept_label(const struct sim_site *site, unsigned key, struct field_value label)
+{
+	bool is_birth = is_update_wins(site, key);
+	struct edit *edit;
+
+	if (!is_birth && !policy_of(site, key).policy.atomic)
+		return;
+	edit = add_edit(site, key, label);
+	edit->is_exempt = true;
+	edit->is_repeated = !is_birth;
+}
+
 void edits_note_write(const struct sim_site *site, unsigned key, const struct log_row *row)
 {
 	const struct held_key *held = &site->now.held[key];
@@ -94,11 +123,11 @@ void edits_note_write(const struct sim_site *site, unsigned key, const struct lo
 		if (held->live)
 			note_seen(site, key, (struct field_value){seen.uid, field, before},
 				  is_kept);
-		if (is_kept && after && field < THING_FIELD_NOTE && is_update_wins(site, key))
-			add_edit(site->world, key, set)->is_exempt = true;
+		if (is_kept && after && field < THING_FIELD_NOTE)
+			note_kept_label(site, key, set);
 		if (is_kept || (!after && !is_same_object))
 			continue;
-		add_edit(site->world, key, set);
+		add_edit(site, key, set);
 		world_tell(site->world, "      %s:%lld %s field %u: %u to %u", site_name(site),
 			   (long long)row->revision, site->world->keys[key].text, field, before,
 			   after);
@@ -178,6 +207,9 @@ static bool is_changed_label(const struct world *world, const struct edit *remov
 
 		if (change->key != removal->key || change->set.field != removal->set.field ||
 		    !is_effective(change, shown) || !change->set.value)
+			continue;
+		/* Two atomic writes are whole versions, so the loser must be listed. */
+		if (change->is_repeated && removal->is_atomic)
 			continue;
 		if (change->replaced_by > removal->write ||
 		    (write_of(world, change)->site != remover->site &&
