@@ -51,6 +51,7 @@ struct fact {		/* one value of one column of one object */
 	unsigned write; /* the one that put the value there */
 	uint64_t column;
 	uint64_t value; /* a hash */
+	uint32_t layout;
 	bool is_marker; /* It records a removal, and is no part of the object. */
 };
 

@@ -43,6 +43,7 @@ static struct fact fact_of(unsigned birth, const struct cell *cell, const struct
 	return (struct fact){.birth = birth,
 			     .column = column_hash(&cell->id),
 			     .value = value_hash(sibling->value),
+			     .layout = cell->id.layout,
 			     .is_marker = removal_is_marker(&cell->id)};
 }
 
@@ -226,7 +227,8 @@ void read_values(struct bytes value, struct fact_set *facts)
 		abort();
 	for (size_t i = 0; i < object.count; i++)
 		facts_put(facts, &(struct fact){.column = column_hash(&object.columns[i].id),
-						.value = value_hash(object.columns[i].bytes)});
+						.value = value_hash(object.columns[i].bytes),
+						.layout = object.columns[i].id.layout});
 	arena_fini(&arena);
 }
 

@@ -10,6 +10,7 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/kept.h"
 #include "tests/sim/machines.h"
+#include "tests/sim/reading.h"
 #include "tests/sim/slow_links.h"
 #include "tests/sim/tokens.h"
 
@@ -205,12 +206,29 @@ static size_t siblings(const struct fact_set *facts)
 	return count;
 }
 
+/* A value of another storage version is a sibling too, although its column differs. */
+static bool has_foreign_value(const struct held_key *held)
+{
+	struct fact_set shown = {0};
+	bool is_foreign = false;
+
+	if (held->live)
+		read_values(held->value, &shown);
+	for (size_t i = 0; shown.count && !is_foreign && i < held->facts.count; i++) {
+		is_foreign = !held->facts.list[i].is_marker;
+		for (size_t j = 0; j < shown.count; j++)
+			is_foreign &= shown.list[j].layout != held->facts.list[i].layout;
+	}
+	facts_fini(&shown);
+	return is_foreign;
+}
+
 static void check_sizes(struct world *world, const struct sim_site *site)
 {
 	for (unsigned key = 0; key < world->key_count; key++) {
 		const struct held_key *held = &site->now.held[key];
 
-		if (held->seen && !siblings(&held->facts) &&
+		if (held->seen && !siblings(&held->facts) && !has_foreign_value(held) &&
 		    held->state_bytes > META_BYTES_BASE + held->facts.count * META_BYTES_FACT)
 			world_fail(world, "I18", "%s: %zu bytes of state for %zu values of %s",
 				   site_name(site), held->state_bytes, held->facts.count,
