@@ -60,6 +60,26 @@ static bool has_interrupted_window(const struct engine *engine, const struct pee
 	return has_writes_after(engine, &engine->clock.groups[GROUP_CORE].now, record, whole_to);
 }
 
+/* A machine can send the first part of a window before it has acknowledged anything.  It is then
+ * newer than the machine with the newest acknowledgment. */
+static bool has_later_parts(const struct engine *engine, const struct peer_lag *newest)
+{
+	const struct group_clock *clock = &engine->clock.groups[GROUP_CORE];
+
+	for (size_t i = 0; !newest->is_linked && i < engine->record_count; i++) {
+		const struct peer_record *record = &engine->records[i];
+
+		if (!has_interrupted_window(engine, record))
+			continue;
+		for (size_t j = 0; j < clock->count; j++)
+			if (clock->steps[j].last > newest->revision &&
+			    has_writes_after(engine, &clock->steps[j].delta, record,
+					     peer_record_cursor(record, GROUP_CORE)))
+				return true;
+	}
+	return false;
+}
+
 enum twin_state twin_state_of(const struct engine *engine)
 {
 	const struct peer_record *record;
@@ -72,7 +92,8 @@ enum twin_state twin_state_of(const struct engine *engine)
 	if (!engine_peer_lag(engine, &newest))
 		return TWIN_NEVER_SYNCED;
 	record = peer_record_of(engine, &newest.site);
-	if (has_unfinished_resync(engine, record) || has_interrupted_window(engine, record))
+	if (has_unfinished_resync(engine, record) || has_interrupted_window(engine, record) ||
+	    has_later_parts(engine, &newest))
 		return TWIN_PARTIAL;
 	for (size_t i = 0; i < engine->record_count; i++)
 		if (engine->records[i].incarnation)
