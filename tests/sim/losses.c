@@ -4,6 +4,7 @@
 #include "shim/app/repair/own_writes.h"
 #include "shim/store/db/sql.h"
 #include "sync/core/engine/internal.h"
+#include "sync/core/ledger/reveal_record.h"
 #include "tests/sim/etcd.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/removal.h"
@@ -34,12 +35,45 @@ enum err losses_drop_lost(const struct world *world, struct vector *vector)
 	return e;
 }
 
+static bool has_finished_reveal(const struct sim_site *site)
+{
+	struct space_reader reader = site_reader(site);
+	struct reveal_record record = {0};
+	bool found = false;
+	enum err e = reveal_record_load(&record, &reader, &found);
+
+	reveal_record_fini(&record);
+	return !e && !found && !site->engine->reveal;
+}
+
+/* A reveal from before the current incarnation brings lost writes back, but ends no recovery. */
+static enum err add_regained(const struct sim_site *site, enum group group, struct vector *vector)
+{
+	const struct world *world = site->world;
+	struct known regained = site->now.known;
+	enum err e = ERR_OK;
+
+	if (has_finished_reveal(site))
+		known_merge(&regained, &site->revealing);
+	for (unsigned i = 0; !e && i < world->oracle.count; i++) {
+		const struct sim_write *write = &world->oracle.writes[i];
+		const struct dot dot = {write->actor, write->revision};
+
+		if (known_has(&regained, i) && vector_has(&site->engine->recovery.own, &dot) &&
+		    world->keys[write->key].is_event == (group == GROUP_EVENTS))
+			e = vector_add(vector, &dot.actor, dot.revision, dot.revision);
+	}
+	return e;
+}
+
 void losses_vector(const struct sim_site *site, enum group group, struct vector *ret_vector)
 {
 	enum err e = engine_vector(site->engine, group, ret_vector);
 
-	if (!e && site->engine->recovery.groups >> group & 1)
+	if (!e && site->engine->recovery.groups >> group & 1) {
 		e = vector_subtract(ret_vector, &site->engine->recovery.own);
+		e = e ? e : add_regained(site, group, ret_vector);
+	}
 	if (e)
 		world_fail(site->world, "host", "engine_vector: %s", err_name(e));
 }
