@@ -95,17 +95,37 @@ static void note_seen(const struct sim_site *site, unsigned key, struct field_va
 	}
 }
 
-/* Under these rules, a write also writes the labels that it has not changed. */
+/* Whether a gate has refused another value of the label, which this server's write overrules. */
+static bool overrules_refused(const struct sim_site *site, unsigned key, struct field_value label)
+{
+	const struct fact_set *facts = &site->now.held[key].facts;
+
+	for (size_t i = 0; site_is_gated(site, key) && i < site->world->edit_count; i++) {
+		const struct edit *edit = &site->world->edits[i];
+
+		if (edit->key != key || edit->set.field != label.field ||
+		    edit->set.value == label.value ||
+		    (edit->replaced_by != WRITES_MAX &&
+		     known_has(&site->now.known, edit->replaced_by)))
+			continue;
+		for (size_t j = 0; j < facts->count; j++)
+			if (facts->list[j].write == edit->write)
+				return true;
+	}
+	return false;
+}
+
+/* In these cases, a write also writes a label that its client has not changed. */
 static void note_kept_label(const struct sim_site *site, unsigned key, struct field_value label)
 {
-	bool is_birth = is_update_wins(site, key);
+	bool is_change = is_update_wins(site, key) || overrules_refused(site, key, label);
 	struct edit *edit;
 
-	if (!is_birth && !policy_of(site, key).policy.atomic)
+	if (!is_change && !policy_of(site, key).policy.atomic)
 		return;
 	edit = add_edit(site, key, label);
 	edit->is_exempt = true;
-	edit->is_repeated = !is_birth;
+	edit->is_repeated = !is_change;
 }
 
 void edits_note_write(const struct sim_site *site, unsigned key, const struct log_row *row)

@@ -254,8 +254,7 @@ static void observe_write(struct sim_site *site, unsigned key, const struct log_
 		undo_note(site, key);
 }
 
-/* Whether what others write of the key is held at this site. */
-static bool is_gated(const struct sim_site *site, unsigned key)
+bool site_is_gated(const struct sim_site *site, unsigned key)
 {
 	enum thing_kind kind = site->world->keys[key].kind;
 
@@ -279,7 +278,7 @@ static void check_gate(struct sim_site *site, unsigned key, const struct log_row
 	struct fact_set own = {0};
 	const char *wrong;
 
-	if (!is_gated(site, key) || site->lets_in || !row->merged || row->invisible ||
+	if (!site_is_gated(site, key) || site->lets_in || !row->merged || row->invisible ||
 	    row->tombstone)
 		return;
 	for (size_t i = 0; i < reading->facts.count; i++)
@@ -315,7 +314,7 @@ static void observe_core(struct observing *observing, unsigned key, const struct
 		observe_write(site, key, row, &reading);
 	tell_seen(site, key, row, &reading, shown);
 	/* What is held leaves clients with what they saw. */
-	if ((row->invisible && is_gated(site, key)) || site->waits)
+	if ((row->invisible && site_is_gated(site, key)) || site->waits)
 		shown = NULL;
 	wrong = shown ? check_shown(site->world->keys[key].kind, *shown, &reading.facts) : NULL;
 	if (wrong)

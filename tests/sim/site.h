@@ -255,6 +255,8 @@ void site_check(struct sim_site *site);
 bool site_has_heard(const struct sim_site *site, unsigned number);
 /* Adds the writes of the key that the site's stored vector or its unfinished reveal has. */
 void site_add_stored(const struct sim_site *site, unsigned key, struct known *known);
+/* Whether what others write of the key is held at this site. */
+bool site_is_gated(const struct sim_site *site, unsigned key);
 /* Whether all writes that the token names are in the site's vector now. */
 bool site_has_taken_in(const struct sim_site *site, enum group group, const struct vector *token);
 /* After a start: the store holds what it had acknowledged. */
