@@ -451,7 +451,7 @@ static void tell_again(struct sim_site *site, unsigned number, const struct acto
 		world_count(site->world, SEEN_RESTAMPED);
 		return;
 	}
-	oracle_alias(&site->world->oracle, number, actor);
+	oracle_alias(&site->world->oracle, number, site->number, actor);
 	known_remove(&site->now.known, number);
 	for (size_t i = 0; i < site->now.moment_count; i++)
 		known_remove(&site->now.moments[i].known, number);
@@ -565,9 +565,13 @@ static void tell_rest_again(struct sim_site *site, const struct actor *self)
 
 	for (unsigned i = 0; i < count; i++) {
 		const struct sim_write *write = &oracle->writes[i];
-		bool own = write->provisional || !known_has(&site->forgotten, i);
+		bool own = is_by(write, site) &&
+			   (write->provisional || !known_has(&site->forgotten, i));
+		/* A clone does the same with the compacted deletes of its original. */
+		bool is_inherited = write->site != site->number && known_has(&site->now.known, i) &&
+				    !actor_compare(&write->actor, &site->self);
 
-		if (!is_by(write, site) || !own || write->revision <= begin)
+		if ((!own && !is_inherited) || write->revision <= begin)
 			continue;
 		tell_again(site, i, self);
 		if (write->alias > count)

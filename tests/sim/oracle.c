@@ -321,7 +321,8 @@ void oracle_restamp(struct oracle *oracle, unsigned number, const struct actor *
 	use_all_aliases(oracle, write->site, actor);
 }
 
-unsigned oracle_alias(struct oracle *oracle, unsigned number, const struct actor *actor)
+unsigned oracle_alias(struct oracle *oracle, unsigned number, unsigned site,
+		      const struct actor *actor)
 {
 	const struct sim_write *write = &oracle->writes[number];
 	unsigned alias = oracle->count++;
@@ -329,7 +330,7 @@ unsigned oracle_alias(struct oracle *oracle, unsigned number, const struct actor
 
 	assert(alias < WRITES_MAX);
 	*added = (struct sim_write){.key = write->key,
-				    .site = write->site,
+				    .site = site,
 				    .actor = *actor,
 				    .revision = write->revision,
 				    .deleted = write->deleted,

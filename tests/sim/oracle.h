@@ -114,7 +114,8 @@ bool oracle_give_back(struct oracle *oracle, unsigned number, const struct fact_
 /* The same write once more, under another actor: a site that was set back tells
  * again what it cannot know that others have.  Where both are known, the value
  * is there twice. */
-unsigned oracle_alias(struct oracle *oracle, unsigned number, const struct actor *actor);
+unsigned oracle_alias(struct oracle *oracle, unsigned number, unsigned site,
+		      const struct actor *actor);
 /* The write, of which nobody has heard, under another actor. */
 void oracle_restamp(struct oracle *oracle, unsigned number, const struct actor *actor);
 
