@@ -36,6 +36,11 @@ static bool has_changed_partner(const struct object *old, const struct object *n
 	return partner && !object_has(old, &partner->id, partner->bytes);
 }
 
+static bool has_only_value(const struct cell *cell, const struct column *column)
+{
+	return cell->count == 1 && bytes_equal(cell->siblings[0].value, column->bytes);
+}
+
 /* Returns the old cell if the client has changed neither the column nor one that is tied to it. */
 static const struct cell *kept_cell(struct writing *writing, const struct birth *birth,
 				    const struct column *column)
@@ -46,17 +51,26 @@ static const struct cell *kept_cell(struct writing *writing, const struct birth 
 	    has_changed_partner(&writing->old, &writing->new, &column->id))
 		return NULL;
 	cell = birth_cell(birth, &column->id);
-	if (cell && (cell->count != 1 || !bytes_equal(cell->siblings[0].value, column->bytes)))
+	if (cell && !has_only_value(cell, column))
 		writing->plain = false;
 	return cell;
 }
 
-enum extent { EXTENT_CHANGED, EXTENT_SPEC, EXTENT_OWNERS, EXTENT_ATOMIC, EXTENT_EVERYTHING };
+enum extent {
+	EXTENT_CHANGED,
+	EXTENT_SPEC,
+	EXTENT_OWNERS,
+	EXTENT_ATOMIC,
+	EXTENT_ALL_BUT_LABELS, /* A label that is written again would undo its removal unlisted. */
+	EXTENT_EVERYTHING,
+};
 
 static bool may_keep(enum extent extent, const struct column_id *id)
 {
 	if (extent == EXTENT_CHANGED || extent == EXTENT_EVERYTHING)
 		return extent == EXTENT_CHANGED;
+	if (extent == EXTENT_ALL_BUT_LABELS)
+		return id->part == PART_ENTRY && is_metadata(id, "labels");
 	if (extent == EXTENT_ATOMIC || column_follows_spec(id))
 		return column_is_apart(id);
 	return extent == EXTENT_SPEC || column_is_apart(id) || is_metadata(id, "labels") ||
@@ -131,7 +145,7 @@ static enum err update(struct writing *writing, const struct birth *birth, enum 
 		    !write_closes_column(write->closes, &column->id))
 			kept = kept_cell(writing, birth, column);
 
-		if (kept)
+		if (kept && (extent != EXTENT_ALL_BUT_LABELS || has_only_value(kept, column)))
 			born->cells[i] = *kept;
 	}
 	return ERR_OK;
@@ -175,7 +189,8 @@ static enum err write_cells(struct writing *writing, const struct policy *policy
 		e = shows(writing, policy, ret_state, &shown);
 	if (e || shown)
 		return e;
-	e = update(writing, birth, EXTENT_EVERYTHING, ret_state);
+	e = update(writing, birth, policy->atomic ? EXTENT_EVERYTHING : EXTENT_ALL_BUT_LABELS,
+		   ret_state);
 	return e ? e : add_markers(writing, ret_state);
 }
 

@@ -252,6 +252,25 @@ static void test_a_write_that_undoes_a_held_removal_lists_it(void **state)
 	finish();
 }
 
+static void test_a_write_that_overrules_a_change_leaves_the_labels_alone(void **state)
+{
+	(void)state;
+	transfer = BY_WINDOW;
+	start_twin("{others-may-not-write: [{kinds: [configmaps]}]}");
+	put_settings(site, LABEL, ",\"data\":{\"a\":\"1\"}");
+	deliver();
+	put_settings(hub, LABEL, ",\"data\":{\"a\":\"2\"}");
+	deliver();
+	put_settings(site, LABEL, ",\"data\":{\"a\":\"1\",\"b\":\"1\"}");
+	put_settings(hub, "", ",\"data\":{\"a\":\"2\"}");
+	deliver();
+	assert_true(shows(hub, SETTINGS, "\"a\":\"1\",\"b\":\"1\""));
+	assert_false(shows(hub, SETTINGS, "labels"));
+	put_settings(site, "", ""); /* ends the refused removal */
+	deliver();
+	finish();
+}
+
 /* --- storage versions and the status ---------------------------------------------------------- */
 
 static void test_an_edit_that_a_new_storage_version_hides_is_a_conflict(void **state)
@@ -346,6 +365,7 @@ int main(void)
 		cmocka_unit_test(test_removed_entries_conflict_except_for_labels),
 		cmocka_unit_test(test_markers_are_bounded_during_an_outage),
 		cmocka_unit_test(test_a_write_that_undoes_a_held_removal_lists_it),
+		cmocka_unit_test(test_a_write_that_overrules_a_change_leaves_the_labels_alone),
 		cmocka_unit_test(test_an_edit_that_a_new_storage_version_hides_is_a_conflict),
 		cmocka_unit_test(test_a_difference_in_the_status_is_no_conflict),
 		cmocka_unit_test(test_a_certificate_and_its_key_come_from_one_write),
