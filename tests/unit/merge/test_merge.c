@@ -260,8 +260,34 @@ static void oracle_write(struct world *world, unsigned site, const struct write 
 	world->knows[site][event] = true;
 }
 
+static bool may_stay(const struct world *world, const struct column_id *id)
+{
+	return !world->policy.atomic && id->part == PART_ENTRY &&
+	       bytes_equal(id->field, BYTES_LITERAL("metadata")) &&
+	       bytes_equal(id->sub, BYTES_LITERAL("labels"));
+}
+
+/* Whether the column is a label with one value, which the newest write has not changed. */
+static bool is_kept_label(const struct world *world, unsigned site, unsigned birth_event,
+			  const struct column_id *id)
+{
+	unsigned count = 0;
+
+	for (unsigned n = 0; may_stay(world, id) && n < world->item_count; n++) {
+		const struct item *item = &world->items[n];
+
+		if (item->birth_event != birth_event || !column_id_equal(&item->id, id) ||
+		    !alive(world, site, n))
+			continue;
+		if (world->events[world->event_count - 1].taken[n])
+			return false;
+		count++;
+	}
+	return count == 1;
+}
+
 /* Whether the write, done column by column, shows what was written; else the engine must write all
- * of them, and so must the oracle. */
+ * of them but the unchanged labels, and so must the oracle. */
 static void oracle_write_all(struct world *world, unsigned site, const struct state *state)
 {
 	unsigned event = world->event_count - 1;
@@ -272,22 +298,25 @@ static void oracle_write_all(struct world *world, unsigned site, const struct st
 		birth_event++;
 	world->knows[site][event] = false;
 	for (unsigned n = 0; n < world->item_count; n++)
-		if (world->items[n].birth_event == birth_event && alive(world, site, n))
+		if (world->items[n].birth_event == birth_event && alive(world, site, n) &&
+		    !is_kept_label(world, site, birth_event, &world->items[n].id))
 			world->events[event].taken[n] = 1;
 	while (world->item_count && world->items[world->item_count - 1].event == event)
 		world->item_count--;
-	world->knows[site][event] = true;
 	for (size_t i = 0; i < birth->count; i++)
-		if (!removal_is_marker(&birth->cells[i].id))
+		if (!removal_is_marker(&birth->cells[i].id) &&
+		    !is_kept_label(world, site, birth_event, &birth->cells[i].id))
 			add_item(world, event, birth_event, birth->uid,
 				 &(struct column){birth->cells[i].id,
 						  birth->cells[i].siblings[0].value});
+	world->knows[site][event] = true;
 }
 
-static bool all_by(const struct state *state, const struct dot *dot)
+static bool all_by(const struct world *world, const struct state *state, const struct dot *dot)
 {
 	for (size_t i = 0; state->count == 1 && i < state->births[0].count; i++)
 		if (!removal_is_marker(&state->births[0].cells[i].id) &&
+		    !may_stay(world, &state->births[0].cells[i].id) &&
 		    (state->births[0].cells[i].count != 1 ||
 		     !dot_equal(&state->births[0].cells[i].siblings[0].dot, dot)))
 			return false;
@@ -344,7 +373,7 @@ static void write_at(struct world *world, unsigned site)
 	assert_int_equal(state_write(&write, &world->policy, &world->arena, &written), ERR_OK);
 	check_short_way(world, &write, &written);
 	world->states[site] = written;
-	if (all_by(&world->states[site], &write.dot))
+	if (all_by(world, &world->states[site], &write.dot))
 		oracle_write_all(world, site, &world->states[site]);
 	assert_int_equal(vector_add(&world->vectors[site], &actor, 1, write.dot.revision), ERR_OK);
 	after = visible_at(world, site);
