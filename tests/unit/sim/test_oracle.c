@@ -253,7 +253,7 @@ static void what_is_told_again_replaces_what_is_told_again(void **state)
 		known_add(&oracle.writes[status].context, create);
 		if (first)
 			oracle_restamp(&oracle, status, &new);
-		again = oracle_alias(&oracle, create, &new);
+		again = oracle_alias(&oracle, create, 0, &new);
 		if (!first)
 			oracle_restamp(&oracle, status, &new);
 		assert_int_equal(oracle.writes[status].made.list[0].birth, again);
@@ -279,10 +279,10 @@ static void old_names_do_not_ask_for_new_ones(void **state)
 	(void)state;
 	oracle.writes[create].actor = oracle.writes[update].actor = old;
 	known_add(&oracle.writes[update].context, create);
-	again = oracle_alias(&oracle, create, &new);
+	again = oracle_alias(&oracle, create, 0, &new);
 	assert_true(known_has(&oracle.writes[update].context, create));
 	assert_false(known_has(&oracle.writes[update].context, again));
-	update = oracle_alias(&oracle, update, &new);
+	update = oracle_alias(&oracle, update, 0, &new);
 	assert_true(known_has(&oracle.writes[update].context, again));
 	assert_false(known_has(&oracle.writes[update].context, create));
 }
