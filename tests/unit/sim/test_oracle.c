@@ -47,7 +47,7 @@ static unsigned write_column(unsigned held, unsigned birth, uint64_t column)
 {
 	struct known known = {{held}};
 	struct fact fact = {birth == WRITES_MAX ? oracle.count : birth, oracle.count, column,
-			    oracle.count, false};
+			    .value = oracle.count};
 	struct fact_set before, after = {0};
 	struct sim_write write = {.key = KEY, .revision = oracle.count + 1};
 	unsigned number;
