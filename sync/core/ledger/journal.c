@@ -233,7 +233,11 @@ enum err journal_held_removals(struct stamper *stamper, struct space_apply *appl
 			continue;
 		entry.id = removal_marker_of(&seen->columns[i].id);
 		entry.sibling = find_removal(write, birth, &entry.id);
-		e = note(stamper, apply, write->dot.revision, &entry, true);
+		e = lost_edits_note_value(&(struct lost_key){stamper, apply, key},
+					  &(struct field_value){birth, &entry.id, &entry.sibling},
+					  new);
+		if (!e)
+			e = note(stamper, apply, write->dot.revision, &entry, true);
 	}
 	return e;
 }

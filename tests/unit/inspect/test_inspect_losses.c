@@ -249,6 +249,8 @@ static void test_a_write_that_undoes_a_held_removal_lists_it(void **state)
 	decide("pending approve --all");
 	assert_int_equal(count_listed(BERLIN), 1);
 	says("closed");
+	ask(BERLIN, "conflicts acknowledge --all --dry-run --output json");
+	assert_int_equal(count_in("keys"), 1);
 	finish();
 }
 
