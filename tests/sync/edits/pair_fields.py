@@ -56,7 +56,7 @@ def owners(value):
 
     It omits who owns a map or a list apart from its contents. That is whoever happened to add the first entry."""
     def paths(tree, path):
-        if not tree:
+        if not tree and path[-1] not in ("f:labels", "f:annotations"):
             yield path
         for name, inner in tree.items():
             if name != "." or path[-1].startswith("k:"):
