@@ -95,6 +95,21 @@ static void note_seen(const struct sim_site *site, unsigned key, struct field_va
 	}
 }
 
+/* The end of an object fulfills the removals that its server has, also if they had lost.  A later
+ * object can have the same UID, and the field. */
+static void note_end(const struct sim_site *site, unsigned key, uint32_t uid)
+{
+	struct world *world = site->world;
+
+	for (size_t i = 0; i < world->edit_count; i++) {
+		struct edit *edit = &world->edits[i];
+
+		if (edit->key == key && !edit->set.value && edit->set.uid == uid &&
+		    edit->replaced_by == WRITES_MAX && known_has(&site->now.known, edit->write))
+			edit->replaced_by = world->oracle.count;
+	}
+}
+
 /* Whether a gate has refused another value of the label, which this server's write overrules. */
 static bool overrules_refused(const struct sim_site *site, unsigned key, struct field_value label)
 {
@@ -135,6 +150,8 @@ void edits_note_write(const struct sim_site *site, unsigned key, const struct lo
 	struct thing written = thing_of(site, key, !row->tombstone, row->value);
 	bool is_same_object = held->live && !row->tombstone && seen.uid == written.uid;
 
+	if (held->live && !is_same_object)
+		note_end(site, key, seen.uid);
 	for (enum thing_field field = 0; field < THING_FIELDS; field++) {
 		uint32_t before = thing_get(&seen, field), after = thing_get(&written, field);
 		struct field_value set = {written.uid, field, after};
