@@ -62,6 +62,7 @@ enum extent {
 	EXTENT_OWNERS,
 	EXTENT_ATOMIC,
 	EXTENT_ALL_BUT_LABELS, /* A label that is written again would undo its removal unlisted. */
+	EXTENT_ALL_BUT_SETTLED_LABELS,
 	EXTENT_EVERYTHING,
 };
 
@@ -69,7 +70,7 @@ static bool may_keep(enum extent extent, const struct column_id *id)
 {
 	if (extent == EXTENT_CHANGED || extent == EXTENT_EVERYTHING)
 		return extent == EXTENT_CHANGED;
-	if (extent == EXTENT_ALL_BUT_LABELS)
+	if (extent == EXTENT_ALL_BUT_LABELS || extent == EXTENT_ALL_BUT_SETTLED_LABELS)
 		return id->part == PART_ENTRY && is_metadata(id, "labels");
 	if (extent == EXTENT_ATOMIC || column_follows_spec(id))
 		return column_is_apart(id);
@@ -145,7 +146,8 @@ static enum err update(struct writing *writing, const struct birth *birth, enum 
 		    !write_closes_column(write->closes, &column->id))
 			kept = kept_cell(writing, birth, column);
 
-		if (kept && (extent != EXTENT_ALL_BUT_LABELS || has_only_value(kept, column)))
+		if (kept &&
+		    (extent != EXTENT_ALL_BUT_SETTLED_LABELS || has_only_value(kept, column)))
 			born->cells[i] = *kept;
 	}
 	return ERR_OK;
@@ -169,12 +171,25 @@ static enum err add_markers(const struct writing *writing, struct state *state)
 				   writing->arena, state);
 }
 
+/* Sets whether the new state shows what was written. */
+static enum err try_extent(struct writing *writing, const struct policy *policy, enum extent extent,
+			   struct state *ret_state, bool *ret_shows)
+{
+	enum err e = update(writing, only_birth(writing), extent, ret_state);
+
+	*ret_shows = true;
+	if (!e)
+		e = add_markers(writing, ret_state);
+	return e || writing->plain ? e : shows(writing, policy, ret_state, ret_shows);
+}
+
+/* Writes as few columns as make the written value effective. */
 static enum err write_cells(struct writing *writing, const struct policy *policy,
 			    struct state *ret_state)
 {
 	const struct write *write = writing->write;
 	const struct birth *birth = only_birth(writing);
-	bool shown = true;
+	bool shown;
 	enum err e;
 
 	if (!birth || policy->update_wins || (write->closes && write->closes->birth)) {
@@ -182,15 +197,13 @@ static enum err write_cells(struct writing *writing, const struct policy *policy
 				 ret_state);
 		return e ? e : add_markers(writing, ret_state);
 	}
-	e = update(writing, birth, extent_of(writing, policy, birth), ret_state);
-	if (!e)
-		e = add_markers(writing, ret_state);
-	if (!e && !writing->plain)
-		e = shows(writing, policy, ret_state, &shown);
+	e = try_extent(writing, policy, extent_of(writing, policy, birth), ret_state, &shown);
+	if (!e && !shown && !policy->atomic)
+		e = try_extent(writing, policy, EXTENT_ALL_BUT_LABELS, ret_state, &shown);
 	if (e || shown)
 		return e;
-	e = update(writing, birth, policy->atomic ? EXTENT_EVERYTHING : EXTENT_ALL_BUT_LABELS,
-		   ret_state);
+	e = update(writing, birth,
+		   policy->atomic ? EXTENT_EVERYTHING : EXTENT_ALL_BUT_SETTLED_LABELS, ret_state);
 	return e ? e : add_markers(writing, ret_state);
 }
 

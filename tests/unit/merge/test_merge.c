@@ -267,10 +267,12 @@ static bool may_stay(const struct world *world, const struct column_id *id)
 	       bytes_equal(id->sub, BYTES_LITERAL("labels"));
 }
 
-/* Whether the column is a label with one value, which the newest write has not changed. */
+/* Whether the column is a label that the newest write has not changed.  One in conflict stays if
+ * the engine has kept all its values. */
 static bool is_kept_label(const struct world *world, unsigned site, unsigned birth_event,
 			  const struct column_id *id)
 {
+	const struct cell *cell = birth_cell(world->states[site].births, id);
 	unsigned count = 0;
 
 	for (unsigned n = 0; may_stay(world, id) && n < world->item_count; n++) {
@@ -283,7 +285,7 @@ static bool is_kept_label(const struct world *world, unsigned site, unsigned bir
 			return false;
 		count++;
 	}
-	return count == 1;
+	return count == 1 || (count > 1 && cell && cell->count == count);
 }
 
 /* Whether the write, done column by column, shows what was written; else the engine must write all
