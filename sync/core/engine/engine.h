@@ -234,6 +234,7 @@ enum err engine_wait(struct engine *engine, enum group group, const struct vecto
 
 /* Counts records, 1 us each, when some were written since it was asked last. */
 enum err engine_conflicts(struct engine *engine, struct conflict_counts *ret_counts);
+bool engine_has_current_counts(const struct engine *engine); /* false: that call would recount */
 
 struct actor engine_self(const struct engine *engine);
 /* Whether the identity is that of a present or former hub. */

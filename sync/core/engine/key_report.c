@@ -203,6 +203,14 @@ static int64_t newest_write(const struct stamper *stamper)
 	return newest;
 }
 
+/* A write that the counts lack may have failed, so it matters only once it can be read. */
+bool engine_has_current_counts(const struct engine *engine)
+{
+	return engine->has_counts &&
+	       engine->counts_at == atomic_load(&engine->stamper->notes_changed) &&
+	       !(engine->counts_lack && engine->counts_lack <= store_settled(engine->store));
+}
+
 enum err engine_conflicts(struct engine *engine, struct conflict_counts *ret_counts)
 {
 	uint64_t changes = atomic_load(&engine->stamper->notes_changed);
@@ -210,8 +218,7 @@ enum err engine_conflicts(struct engine *engine, struct conflict_counts *ret_cou
 	struct conflict_counts counts = {0};
 	enum err e = ERR_OK;
 
-	if (!engine->has_counts || engine->counts_at != changes ||
-	    (engine->counts_lack && engine->counts_lack <= head)) {
+	if (!engine_has_current_counts(engine)) {
 		e = count_conflicts(engine, &counts);
 		if (!e)
 			e = records_scan(&engine->reader, RECORD_HELD, count_held, &counts);

@@ -150,8 +150,7 @@ void lost_edit_sync_tick(struct engine *engine)
 
 bool lost_edit_sync_is_busy(const struct engine *engine)
 {
-	bool is_counted = engine->has_counts && !engine->counts_lack &&
-			  engine->counts_at == atomic_load(&engine->stamper->notes_changed);
+	bool is_counted = engine_has_current_counts(engine);
 
 	list_for_each (node, &engine->peers) {
 		const struct engine_peer *peer = container_of(node, struct engine_peer, node);
