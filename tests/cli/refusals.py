@@ -102,6 +102,7 @@ COMMANDS = {
         ("shop", "conflicts resolve configmaps/shop/edited --take nobody"),
         ("shop", "conflicts restore {conflict} --dry-run"),
         ("shop", "conflicts restore 999999"),
+        ("shop", "conflicts acknowledge --all --dry-run"),
         ("shop", "undelete configmaps/shop/gone --dry-run"),
         ("shop", "undelete configmaps/shop/gone --forget --dry-run"),
         ("shop", "undelete configmaps/shop/unknown"),

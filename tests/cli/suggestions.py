@@ -26,6 +26,7 @@ NEEDS_ONE_OF = {"join": ("", "--hub"), "pending approve": ("", "--all"), "pendin
                 "import": ("", "--endpoints"), "export": ("", "--endpoints")}
 # Flags of etcd, etcdctl, kube-apiserver, kubectl, kubeadm, systemctl and unzstd.
 FOREIGN_FLAGS = {"--etcd-prefix", "--etcd-servers", "--no-password", "--keys-only", "--cascade", "--long", "--now",
+                 "--reuse-values", "--root-ca-file",
                  "--control-plane", "--apiserver-advertise-address", "--config", "--upload-certs"}
 # Each of these must be reported.
 PLANTED = ["Run `kedge snapshot restore`.", "then run kedge fleet reset", "`kedge pending approve`",
