@@ -45,6 +45,15 @@ def operator_restarts(site, role):
     require("there is no further restart", (restarts(joined), restarts(peer)) == (0, 1))
 
 
+def joined_member_dies(site):
+    _, leader, follower = join(site, "leader")
+    leader.kill()
+    soon("the follower waits", lambda: "waiting" in follower.status())
+    follower.must("pair", "promote")
+    require("the new leader restarts", happens(lambda: restarts(follower), 90))
+    soon("the site connects", lambda: any(peer["status"] == "in sync" for peer in status(follower).get("peers", [])))
+
+
 def nobody_restarts(site):
     _, follower, leader = join(site, "follower")
     require("the follower restarts first", happens(lambda: restarts(follower), 180) and not restarts(leader))
@@ -138,7 +147,7 @@ def new_leader_dials(site):
     require(f"the new leader does not deny that it leads: {state}", "not the leader" not in state)
 
 
-SHORT = ["operator_restarts:leader", "operator_restarts:follower"]
+SHORT = ["operator_restarts:leader", "operator_restarts:follower", "joined_member_dies"]
 LONG = ["nobody_restarts", "leader_cannot_store:restart", "leader_cannot_store:switchover",
         "stopped_member_joins:follower", "stopped_member_joins:leader", "hub_moves:follower", "hub_moves:both",
         "leader_became_a_hub", "new_leader_dials"]
