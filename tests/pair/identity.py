@@ -48,7 +48,7 @@ def operator_restarts(site, role):
 def joined_member_dies(site):
     _, leader, follower = join(site, "leader")
     leader.kill()
-    soon("the follower waits", lambda: "waiting" in follower.status())
+    soon("the follower waits", lambda: "the peer is unreachable" in follower.log.read_text())
     follower.must("pair", "promote")
     require("the new leader restarts", happens(lambda: restarts(follower), 90))
     soon("the site connects", lambda: any(peer["status"] == "in sync" for peer in status(follower).get("peers", [])))
