@@ -8,6 +8,8 @@
 . "$here/pair.sh"
 # shellcheck source=tests/shop/kubeadm.sh
 . "$here/kubeadm.sh"
+# shellcheck source=tests/shop/merges.sh
+. "$here/merges.sh"
 
 machines() {
 	push_kubeadm_images && start_hub && kubeadm_machine first 10.0.0.1 && kubeadm_machine second 10.0.0.2 &&
@@ -74,6 +76,7 @@ done
 verify "a client writes at the virtual IP" eval 'fetch_credentials && start_writing' || return
 
 lose first && lose second || return
+verify "the twin's API server starts" start_twin berlin 6444 && combine_edits ONCE
 
 count=$(written)
 for name in first second; do verify "$name renews its certificates" renew "$name" || return; done
