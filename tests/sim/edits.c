@@ -130,10 +130,21 @@ static bool overrules_refused(const struct sim_site *site, unsigned key, struct 
 	return false;
 }
 
-/* In these cases, a write also writes a label that its client has not changed. */
-static void note_kept_label(const struct sim_site *site, unsigned key, struct field_value label)
+/* Whether the write replaces several births with one of its own. */
+static bool joins_births(const struct sim_site *site, unsigned key, const struct fact_set *after)
 {
-	bool is_change = is_update_wins(site, key) || overrules_refused(site, key, label);
+	const struct fact_set *before = &site->now.held[key].facts;
+
+	return before->count && before->list->birth != before->list[before->count - 1].birth &&
+	       facts_have_birth(after, site->world->oracle.count);
+}
+
+/* In these cases, a write also writes a label that its client has not changed. */
+static void note_kept_label(const struct sim_site *site, unsigned key, struct field_value label,
+			    const struct fact_set *after)
+{
+	bool is_change = is_update_wins(site, key) || joins_births(site, key, after) ||
+			 overrules_refused(site, key, label);
 	struct edit *edit;
 
 	if (!is_change && !policy_of(site, key).policy.atomic)
@@ -143,7 +154,8 @@ static void note_kept_label(const struct sim_site *site, unsigned key, struct fi
 	edit->is_repeated = !is_change;
 }
 
-void edits_note_write(const struct sim_site *site, unsigned key, const struct log_row *row)
+void edits_note_write(const struct sim_site *site, unsigned key, const struct log_row *row,
+		      const struct fact_set *facts)
 {
 	const struct held_key *held = &site->now.held[key];
 	struct thing seen = thing_of(site, key, held->live, held->value);
@@ -161,7 +173,7 @@ void edits_note_write(const struct sim_site *site, unsigned key, const struct lo
 			note_seen(site, key, (struct field_value){seen.uid, field, before},
 				  is_kept);
 		if (is_kept && after && field < THING_FIELD_NOTE)
-			note_kept_label(site, key, set);
+			note_kept_label(site, key, set, facts);
 		if (is_kept || (!after && !is_same_object))
 			continue;
 		add_edit(site, key, set);

@@ -14,8 +14,10 @@
 
 #include "tests/sim/site.h"
 
-/* A client's write, before the oracle and the site's picture of the key have it. */
-void edits_note_write(const struct sim_site *site, unsigned key, const struct log_row *row);
+/* A client's write, before the oracle and the site's picture of the key have it.  `facts` are
+ * those after it. */
+void edits_note_write(const struct sim_site *site, unsigned key, const struct log_row *row,
+		      const struct fact_set *facts);
 /* The last write was an operator's rejection of the key's pending change. */
 void edits_note_reject(const struct sim_site *site, unsigned key);
 /* The state of a key after a merge. */

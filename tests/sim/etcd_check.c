@@ -100,7 +100,7 @@ static void check_loss(const struct sim_etcd *etcd, struct bytes name)
 	const struct stored *stored = etcd_find(etcd, name);
 	const struct content *known, *newest;
 
-	if (!stored || !begins_with(name, LAYOUT_VALUES))
+	if (!stored || !stored->count || !begins_with(name, LAYOUT_VALUES))
 		return;
 	known = taken_in(stored);
 	newest = &stored->versions[stored->count - 1];

@@ -42,7 +42,7 @@ static void note_write(struct sim_site *site, unsigned key, const struct log_row
 		world_fail(site->world, "I3", "%s: write %lld of %s: %s", site_name(site),
 			   (long long)row->revision, site->world->keys[key].text, wrong);
 	kept_note_write(site, key, row);
-	edits_note_write(site, key, row);
+	edits_note_write(site, key, row, &reading->facts);
 	oracle_add(oracle, &write, &held->facts, &reading->facts);
 	world_count(site->world, SEEN_WRITES);
 }

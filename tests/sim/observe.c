@@ -123,7 +123,7 @@ static void note_write(struct sim_site *site, unsigned key, const struct log_row
 		world_fail(site->world, "I6", "%s: revision %lld is given out twice for %s",
 			   site_name(site), (long long)row->revision, site->world->keys[key].text);
 	kept_note_write(site, key, row);
-	edits_note_write(site, key, row);
+	edits_note_write(site, key, row, &reading->facts);
 	oracle_add(&site->world->oracle, &write, &held->facts, &reading->facts);
 	world_count(site->world, SEEN_WRITES);
 }

@@ -96,6 +96,8 @@ class Judge:
             return CONFLICT
         if variant in ("no-credential", "gate") and oracle.needs_combination():
             return CONFLICT
+        if variant == "no-credential" and "image-and-back" in case.edits.values():
+            return EITHER  # It writes the spec, although it has no effect.
         if not oracle.commutes or variant in ("gate", "restored-hub"):
             return EITHER
         if case.mode == "cleared" and not oracle.changes_separate_parts():
