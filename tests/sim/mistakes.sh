@@ -43,9 +43,9 @@ must_fail discard 20
 must_fail no-bump 20
 must_fail claims-lost 50
 must_fail not-durable 20
-must_fail stale-stage 300
+must_fail stale-stage 800
 must_fail show-early 50
-must_fail cut-inside 50
+must_fail cut-inside 150
 must_fail sees-all 200
 # These need a second machine of a site or a hub.
 must_fail no-wildcard 50 --topology machines

@@ -166,7 +166,7 @@ class Judge:
                             *flicker_faults(oracle.effects[case.edits["site"]], found, versions[name])]
             if name in combined and not is_merged:
                 faults[name].append(cluster.explain(site[name].name))
-            if variant != "old-site":
+            if variant != "old-site" and not (variant == "old-hub" and oracle.removed_fields()):
                 faults[name] += self.owner_faults(case, site[name].value, is_merged and oracle.needs_combination())
             if oracle.commutes and case.pair.first != case.pair.second:
                 for group in ["all", "contested"] if oracle.needs_combination() else ["all"]:

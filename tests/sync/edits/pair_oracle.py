@@ -98,7 +98,7 @@ class Oracle:
         """The fields of sync that one edit removes, while the other changes them."""
         results = [self.base | effect for effect in self.effects.values()]
         return {field for field in self.contested_fields() for result in results
-                if not any(value for path, value in result.items() if path[:len(field)] == field)}
+                if all(value in (None, "null") for path, value in result.items() if path[:len(field)] == field)}
 
     def needs_combination(self):
         return bool(self.contested_fields())
