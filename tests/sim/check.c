@@ -466,6 +466,7 @@ static bool is_by(const struct sim_write *write, const struct sim_site *site)
 	       !actor_compare(&write->actor, &site->self);
 }
 
+/* A copy can rename a write of its original. */
 bool site_restamp(struct sim_site *site, unsigned key, const struct dot *dot)
 {
 	struct oracle *oracle = &site->world->oracle;
@@ -473,7 +474,8 @@ bool site_restamp(struct sim_site *site, unsigned key, const struct dot *dot)
 	for (unsigned i = oracle->count; i-- > 0;) {
 		const struct sim_write *write = &oracle->writes[i];
 
-		if (is_by(write, site) && write->key == key && write->revision == dot->revision) {
+		if (!write->lost && !actor_compare(&write->actor, &site->self) &&
+		    write->key == key && write->revision == dot->revision) {
 			tell_again(site, i, &dot->actor);
 			return true;
 		}

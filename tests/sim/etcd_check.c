@@ -522,11 +522,15 @@ void etcd_settle(struct world *world)
 
 	world->settling = true;
 	for (unsigned rounds = 0; (behind = find_behind(world)); rounds++) {
+		unsigned writes = world->oracle.count;
+
 		if (rounds >= rounds_max(behind->etcd))
 			world_fail(world, "B6", "%s does not hear of what apiservers wrote",
 				   site_name(behind));
 		site_start(world->sites[behind->number]);
 		world_pass(world, ROUND_MS);
+		if (world->oracle.count > writes) /* A slow etcd may need longer for a backlog. */
+			rounds = 0;
 	}
 }
 

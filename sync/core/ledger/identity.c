@@ -17,6 +17,14 @@ struct actor identity_self(const struct identity *identity)
 	return (struct actor){identity->site, identity->incarnations[identity->count - 1].number};
 }
 
+bool identity_has_site(const struct identity *identity, const struct site *site)
+{
+	for (size_t i = 0; i < identity->count; i++)
+		if (!memcmp(&identity->incarnations[i].site, site, SITE_BYTES))
+			return true;
+	return false;
+}
+
 int64_t identity_begin(const struct identity *identity)
 {
 	assert(identity->count);

@@ -39,6 +39,8 @@ struct identity {
 
 struct actor identity_self(const struct identity *identity);
 int64_t identity_begin(const struct identity *identity);
+/* A copy that became a site of its own has written under an earlier site ID, too. */
+bool identity_has_site(const struct identity *identity, const struct site *site);
 /* Who wrote the revision. */
 struct actor identity_actor_at(const struct identity *identity, int64_t revision);
 /* All from `first` on but the present one, oldest first; how many there are. */

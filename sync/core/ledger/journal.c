@@ -410,15 +410,6 @@ struct superseding {
 	const struct state *merged;
 };
 
-/* A copy that became a site of its own has written under an earlier site id, too. */
-static bool is_own_site(const struct identity *identity, const struct site *site)
-{
-	for (size_t i = 0; i < identity->count; i++)
-		if (!memcmp(&identity->incarnations[i].site, site, SITE_BYTES))
-			return true;
-	return false;
-}
-
 /* Whether this server answers for the value: a site for its own, and a hub for those that the
  * sender did not write. */
 static bool is_responsible(const struct superseding *superseding, const struct sibling *sibling)
@@ -427,7 +418,7 @@ static bool is_responsible(const struct superseding *superseding, const struct s
 	const struct site *writer = &sibling->dot.actor.site;
 
 	return stamper->config.is_hub ? memcmp(writer, superseding->sender, SITE_BYTES) != 0
-				      : is_own_site(stamper->identity, writer);
+				      : identity_has_site(stamper->identity, writer);
 }
 
 /* A list that matches every value also matches the sender's ordinary overwrites.  With such a list,

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/engine/incarnation/horizon.h"
 
+#include <sys/param.h>
+
 #define RETRY_MS 1000 /* after a full disk */
 
 struct close_job {
@@ -55,11 +57,16 @@ void horizon_close(struct engine *engine)
 	job_add(&job->job);
 }
 
-/* A new peer may be a copy of a known one, and know what that one was told.  The new twin of a site
- * is one that the hub has created again, so it knows nothing unless the site was rolled back. */
+/* A new peer may be a copy of a known one, and know what that one was told.  It knows more only if
+ * this server was rolled back to a time before they met.  The new twin of a site is one that the
+ * hub has created again, so it knows nothing unless the site was rolled back. */
 int64_t horizon_of_new_peer(const struct engine *engine)
 {
-	return engine->record_count > 1 && engine->config.ledger.is_hub ? HORIZON_OPEN : 0;
+	int64_t horizon = 0;
+
+	for (size_t i = 0; engine->config.ledger.is_hub && i + 1 < engine->record_count; i++)
+		horizon = MAX(horizon, engine->records[i].horizon);
+	return horizon;
 }
 
 void horizon_agree(struct engine *engine, const struct site *peer, int64_t common)

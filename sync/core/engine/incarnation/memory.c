@@ -264,13 +264,13 @@ static bool has_from_copy(const struct comparing *comparing, int64_t common)
 
 bool memory_lacks_own_writes(struct engine *engine, enum group group, const struct vector *theirs)
 {
-	const struct actor *self = &engine->clock.self;
+	const struct identity *identity = engine->stamper->identity;
 	struct vector gain = {0};
 	bool lacks = engine_gain(engine, group, theirs, &gain) != ERR_OK;
 
 	for (size_t i = 0; i < gain.count; i++)
-		lacks |= !memcmp(&gain.entries[i].actor.site, &self->site, SITE_BYTES) &&
-			 gain.entries[i].actor.incarnation != self->incarnation;
+		lacks |= identity_has_site(identity, &gain.entries[i].actor.site) &&
+			 actor_compare(&gain.entries[i].actor, &engine->clock.self);
 	vector_fini(&gain);
 	return lacks;
 }

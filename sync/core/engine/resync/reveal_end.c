@@ -17,18 +17,20 @@
  *
  * The peer's own dots need no barrier, because another peer can have them only from this server.
  * There are two exceptions.  A restored hub may have sent others what it has lost itself, and a
- * copy of the peer has the keys of its original.  tests/sim/models/log.pml checks this rule. */
+ * copy of the peer has the keys of its original.  After a restart, any second peer may be such a
+ * copy.  tests/sim/models/log.pml checks this rule. */
 static bool needs_barrier(const struct asking *asking, const struct vector *gain)
 {
 	const struct engine *engine = asking->engine;
 	bool was_set_back = engine->config.ledger.is_hub && engine->stamper->identity->count > 1;
+	bool may_have_copy = asking->peer->has_copy || engine->peers.next->next != &engine->peers;
 
 	if (mistake(&engine->config.ledger, MISTAKE_NO_BARRIER))
 		return false;
 	if (engine->cover.is_stale[asking->group])
 		return true;
 	for (size_t i = 0; i < gain->count; i++)
-		if (was_set_back || asking->peer->has_copy ||
+		if (was_set_back || may_have_copy ||
 		    memcmp(&gain->entries[i].actor.site, &asking->peer->actor.site, SITE_BYTES) !=
 			    0)
 			return true;
