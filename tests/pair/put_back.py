@@ -161,14 +161,20 @@ def repeated(site):
 
 
 def killed(site, name):
-    """Kills one member later and later, while the leader commits slowly."""
+    """Kills one member later and later, while the leader commits slowly.
+
+    The last kill can come just after the members are in sync. Either of them may lead then.
+    """
     outcome = lose_writes(site, "older")
     site.b.flags = ["--commit-delay=100ms"]
     site.a.start()
     site.b.start()
+
+    def roles():
+        return {site.a.role(), site.b.role()}
     for number in range(1, 16):
-        eventually("the leader is known", lambda: site.b.role() in ("leads alone", "leads") and site.a.role())
-        if happens(lambda: site.a.role() == "follows", number / 10):
+        eventually("the leader is known", lambda: all(found := roles()) and found & {"leads alone", "leads"})
+        if happens(lambda: "follows" in roles(), number / 10):
             break
         getattr(site, name).kill()
         getattr(site, name).start()
