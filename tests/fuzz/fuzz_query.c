@@ -9,13 +9,13 @@
 #include "shim/base/plain.h"
 #include "shim/base/slice.h"
 #include "shim/base/utf8.h"
+#include "sync/core/object/label_selector.h"
 #include "sync/core/object/object_display.h"
 #include "sync/core/object/object_json.h"
 #include "sync/twin/query/columns.h"
 #include "sync/twin/query/field_selector.h"
 #include "sync/twin/query/json_print.h"
 #include "sync/twin/query/json_template.h"
-#include "sync/twin/query/label_selector.h"
 #include "sync/twin/query/object_health.h"
 
 #include <stdlib.h>

@@ -4,8 +4,8 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "shim/base/encoding.h"
+#include "sync/core/object/label_selector.h"
 #include "sync/enrol/batch.h"
-#include "sync/twin/query/label_selector.h"
 
 #include <stdio.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/images/image_nodes.h"
 
+#include "sync/core/object/label_selector.h"
 #include "sync/fleet/images/image_groups.h"
-#include "sync/twin/query/label_selector.h"
 #include "sync/twin/query/object_health.h"
 
 #define POD "spec.template.spec"

@@ -2,10 +2,10 @@
 #include "sync/fleet/objects/role_rules.h"
 
 #include "shim/base/slice.h"
+#include "sync/core/object/label_selector.h"
 #include "sync/core/object/object_json.h"
 #include "sync/core/rules/api_carrier.h"
 #include "sync/fleet/layout.h"
-#include "sync/twin/query/label_selector.h"
 
 #include <string.h>
 

@@ -2,8 +2,8 @@
 #include "sync/fleet/records/placement.h"
 
 #include "shim/base/crc32c.h"
+#include "sync/core/object/label_selector.h"
 #include "sync/twin/query/health_rules.h"
-#include "sync/twin/query/label_selector.h"
 
 #include <assert.h>
 #include <ctype.h>

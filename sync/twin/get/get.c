@@ -5,13 +5,13 @@
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
 #include "shim/base/plural.h"
+#include "sync/core/object/label_selector.h"
 #include "sync/core/object/object_display.h"
 #include "sync/core/object/object_json.h"
 #include "sync/etcd/keys.h"
 #include "sync/etcd/ranges.h"
 #include "sync/twin/get/get_coverage.h"
 #include "sync/twin/get/get_output.h"
-#include "sync/twin/query/label_selector.h"
 #include "sync/twin/query/object_health.h"
 
 #include <stdlib.h>

@@ -4,8 +4,8 @@
 #include "shim/app/cli/verb.h"
 #include "shim/base/exit.h"
 #include "shim/base/slice.h"
+#include "sync/core/object/label_selector.h"
 #include "sync/twin/query/json_template.h"
-#include "sync/twin/query/label_selector.h"
 
 /* kubectl's category "all". */
 #define CATEGORY_ALL                                                                               \

@@ -7,12 +7,12 @@
 #include "shim/base/plain.h"
 #include "shim/base/slice.h"
 #include "shim/base/time_text.h"
+#include "sync/core/object/label_selector.h"
 #include "sync/core/object/object_json.h"
 #include "sync/enrol/name.h"
 #include "sync/etcd/ranges.h"
 #include "sync/fleet/service/site_objects.h"
 #include "sync/twin/client/site_states.h"
-#include "sync/twin/query/label_selector.h"
 
 #include <stdlib.h>
 

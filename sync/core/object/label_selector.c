@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/twin/query/label_selector.h"
+#include "sync/core/object/label_selector.h"
 
 #include "sync/core/object/object_json.h"
 
