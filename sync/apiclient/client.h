@@ -14,7 +14,7 @@
 #include "sync/apiclient/credential.h"
 #include "sync/apiclient/response.h"
 
-#define API_CALL_MS 15000	     /* An admission webhook may take 10 s by default. */
+#define API_CALL_MS 35000 /* An API server gives a write and its webhooks 34 s. */
 #define API_BODY_BYTES_MAX (8 << 20) /* An API server accepts 3 MiB, and adds managed fields. */
 
 struct api_client {

@@ -2,7 +2,6 @@
 /* conflicts_list.c - which keys have siblings, which are held, which siblings were closed: from the
  * records, so that it costs what it shows.  A later page also reads the earlier journal entries. */
 #include "sync/core/engine/gate/ignore.h"
-#include "sync/core/ledger/combination.h"
 #include "sync/inspect/internal.h"
 
 #include "sync/core/ledger/lost_edits.h"
@@ -220,7 +219,7 @@ static bool visit_held(void *context, struct bytes key, struct bytes record)
 		return true;
 	if (!has_room(listing, reply_key_text(reply, key)) || !held_record_decode(record, &held))
 		return false;
-	if (!reply_wants(reply, key) || combination_is_held(&held))
+	if (!reply_wants(reply, key) || ignore_is_momentary(&held))
 		return true;
 	begin_entry(listing);
 	out_bytes(out, "state", BYTES_LITERAL("held"));

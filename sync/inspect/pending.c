@@ -5,7 +5,6 @@
 #include "sync/core/engine/gate/rejection.h"
 #include "sync/core/engine/gate/release.h"
 #include "sync/core/engine/gate/verdict.h"
-#include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/former_owners.h"
 #include "sync/core/ledger/mismatch_record.h"
 #include "sync/core/ledger/unsendable.h"
@@ -58,7 +57,9 @@ struct judging {
 	size_t capacity;
 	size_t next; /* the first key of the current page */
 	bool has_released;
-	bool skips_owner; /* --all does not approve the return of a former owner. */
+	bool has_trials;      /* Changes wait for their trial. */
+	bool skips_admission; /* --all does not overrule the admission of the site. */
+	bool skips_owner;     /* --all does not approve the return of a former owner. */
 	struct release_counts dependents;
 	size_t done;
 	json_t *left; /* what stays held, and why */
@@ -74,7 +75,7 @@ static bool needs_its_key(const struct reply *reply, struct bytes key,
 	enum mismatch_kind mismatch = mismatch_of(held);
 
 	return ignore_is_reason(held->why) || unsendable_is_held(held) ||
-	       combination_is_held(held) ||
+	       ignore_is_momentary(held) ||
 	       (mismatch && mismatch != (approves ? MISMATCH_ONLY_AT_PEER : MISMATCH_ONLY_HERE)) ||
 	       (approves && held->cause == HELD_UNFIT &&
 		rule_is_bootstrap(rules_find(reply->scope->view.rules, key)));
@@ -97,6 +98,11 @@ static bool gather(void *context, struct bytes key, struct bytes record)
 	if (!judging->only.size && judging->verdict == VERDICT_APPROVE &&
 	    bytes_equal(held.why, FORMER_OWNER_WHY)) {
 		judging->skips_owner = true;
+		return true;
+	}
+	if (!judging->only.size && judging->verdict == VERDICT_APPROVE &&
+	    trial_is_overruled_by_approval(held.why)) {
+		judging->skips_admission = true;
 		return true;
 	}
 	if ((judging->count < judging->capacity ||
@@ -126,6 +132,12 @@ static const char *describe_outcome(const struct judging *judging)
 	if (judging->skips_owner)
 		return "The return of a deleted owner is still pending, and `kedge pending list` "
 		       "shows its key. Restart kube-controller-manager, and then approve that key.";
+	if (judging->skips_admission)
+		return "Changes that have not passed the site's admission are still pending, and "
+		       "`kedge pending list` shows why. To overrule it, approve each key.";
+	if (judging->done && judging->verdict == VERDICT_APPROVE && judging->has_trials)
+		return "The approved changes become visible once they have passed the site's "
+		       "admission. `kedge pending list` shows those that fail.";
 	if (judging->dependents.waiting)
 		return "This server still holds changes that depend on others. `kedge pending "
 		       "list` shows which.";
@@ -175,6 +187,7 @@ static void judged(void *context, enum err e, const enum err *results)
 		if (results[i] && json_array_append_new(judging->left, out_json_text(key)))
 			reply_error(reply, fault(ERR_NOMEM, "a key"));
 	}
+	judging->has_trials |= engine_has_untried(reply->inspect->config.engine);
 	judging->next += page_count(judging);
 	if (!reply->is_asking)
 		judge_next(reply);

@@ -447,12 +447,22 @@ static void host_call_api(void *context, const struct api_request *request)
 							 .content_type = request->content_type});
 }
 
+static bool host_allows_debugging(void *context, struct bytes namespace)
+{
+	struct sync_daemon *daemon = ((struct sync_site *)context)->config.context;
+	struct access_error error;
+
+	return access_policy_allows(&service_of(daemon)->access.policy, ACCESS_EXEC, namespace,
+				    &error);
+}
+
 void api_access_extend_host(struct engine_host *host)
 {
 	if (((const struct sync_site *)host->context)->config.is_hub)
 		return;
 	host->api_state = host_api_state;
 	host->call_api = host_call_api;
+	host->allows_debugging = host_allows_debugging;
 }
 
 void api_access_stop(void *daemon)

@@ -52,6 +52,7 @@ static void engine_pump(struct engine *engine)
 	}
 	held_reporter_pump(engine);
 	combiner_pump(engine);
+	trials_pump(engine);
 	ask_pump(engine);
 }
 
@@ -80,7 +81,10 @@ void engine_api_answered(struct engine *engine, unsigned status, struct bytes bo
 {
 	if (engine_is_over(engine))
 		return;
-	combiner_answered(engine, status, body);
+	if (engine->trials.batch)
+		trials_answered(engine, status, body);
+	else
+		combiner_answered(engine, status, body);
 	engine_pump(engine);
 }
 
@@ -421,6 +425,7 @@ void engine_close(struct engine *engine)
 		revset_fini(&engine->revealed[group].revisions);
 	breaker_fini(&engine->breaker);
 	combiner_fini(&engine->combiner);
+	trials_fini(&engine->trials);
 	held_index_free(engine->held_index);
 	chunk_cache_fini(&engine->own_chunks);
 	review_twin_fini(&engine->review.twin);

@@ -23,6 +23,7 @@
 #include "sync/core/engine/peer/transfer.h"
 #include "sync/core/engine/resync/suspend.h"
 #include "sync/core/engine/review/review.h"
+#include "sync/core/engine/trial/trials.h"
 #include "sync/core/engine/window/windows.h"
 #include "sync/core/ledger/breaker.h"
 #include "sync/core/ledger/clock.h"
@@ -86,6 +87,7 @@ struct engine {
 	struct overlay_state overlay;
 	struct review_state review;
 	struct combiner combiner;
+	struct trials trials;
 	bool rolls_back; /* A restored backup is to win (rollback.h). */
 	struct cover cover;
 	struct recovery_record recovery;

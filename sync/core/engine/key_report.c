@@ -4,7 +4,6 @@
 #include "sync/core/engine/apply/oversize.h"
 #include "sync/core/engine/gate/ignore.h"
 #include "sync/core/engine/internal.h"
-#include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/lost_edits.h"
 #include "sync/core/ledger/mismatch_record.h"
 #include "sync/core/ledger/siblings.h"
@@ -25,6 +24,11 @@ struct space_reader engine_reader(const struct engine *engine, struct store_read
 struct space_reader *engine_own_reader(struct engine *engine)
 {
 	return &engine->reader;
+}
+
+bool engine_has_untried(const struct engine *engine)
+{
+	return atomic_load(&engine->trials.has_untried);
 }
 
 int64_t engine_last_write(const struct engine *engine)
@@ -180,7 +184,7 @@ static bool count_held(void *context, struct bytes name, struct bytes value)
 	bool is_decoded = held_record_decode(value, &held);
 
 	(void)name;
-	if (ignore_is_reason(held.why) || combination_is_held(&held))
+	if (ignore_is_reason(held.why) || ignore_is_momentary(&held))
 		return true;
 	counts->held++;
 	counts->deletes += is_decoded && (held.cause == HELD_BREAKER || held.cause == HELD_GUARDED);

@@ -37,6 +37,8 @@ struct space_reader engine_reader(const struct engine *engine, struct store_read
 /* The engine's own reader, and the newest revision that it can read. */
 struct space_reader *engine_own_reader(struct engine *engine);
 int64_t engine_revision(const struct engine *engine);
+/* Whether a change may be waiting for its first trial (trials.h). */
+bool engine_has_untried(const struct engine *engine);
 /* No key of the engine's own key space was written after this revision. */
 int64_t engine_last_write(const struct engine *engine);
 

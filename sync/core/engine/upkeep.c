@@ -181,6 +181,7 @@ static bool load_held(void *context, struct bytes name, struct bytes value)
 	stamper->staged |= held.cause == HELD_STAGED;
 	if (combination_is_held(&held))
 		combiner_note_candidates(engine, true);
+	trials_note_record(&engine->trials, held.why);
 	if (held.cause == HELD_UNFIT)
 		atomic_store(&stamper->has_unread, true);
 	return true;

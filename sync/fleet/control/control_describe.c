@@ -177,8 +177,15 @@ void control_describe(const struct fleet_controller *controller, const struct si
 
 	ret_message[0] = 0;
 	/* A held object never becomes ready, so the probable cause comes before the symptom. */
-	if (slot->receipt.hold &&
+	if (slot->receipt.hold_cause[0] && slot->state == DELIVERY_HELD) {
+		message_set(ret_message, "The site holds %s", slot->receipt.hold_cause);
+		return;
+	}
+	if (slot->receipt.hold_cause[0] &&
 	    (slot->state == DELIVERY_PROGRESSING || slot->state == DELIVERY_FAILED))
+		message_set(ret_message, "The site holds %s", slot->receipt.hold_cause);
+	else if (slot->receipt.hold &&
+		 (slot->state == DELIVERY_PROGRESSING || slot->state == DELIVERY_FAILED))
 		message_set(ret_message,
 			    "The site holds changes%s. See: kedge pending list --site %s",
 			    slot->receipt.hold == HOLD_OWN ? " of this Placement" : "",

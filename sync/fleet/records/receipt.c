@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/records/receipt.h"
 
+#include "shim/base/utf8.h"
 #include "sync/fleet/mistakes.h"
 
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 #define STABILITY_ANNOTATION "kedge.dev/stability"
 #define NOTED_ANNOTATION "kedge.dev/noted-generation"
 #define HELD_ANNOTATION "kedge.dev/held"
+#define CAUSE_ANNOTATION "kedge.dev/held-cause"
 #define ATTRIBUTES_ANNOTATION "kedge.dev/attributes-holds"
 
 const char *const delivery_state_names[DELIVERY_STATES] = {
@@ -101,10 +103,14 @@ static void read_check(struct workspace *work, const struct stored_object *objec
 		       struct receipt *receipt)
 {
 	struct bytes hold = stored_entry(work, object, "annotations", HELD_ANNOTATION);
+	struct bytes cause = stored_entry(work, object, "annotations", CAUSE_ANNOTATION);
 
 	receipt->checked_generation = stored_annotation_number(work, object, CHECKED_ANNOTATION);
 	if (hold.size)
 		receipt->hold = slice_is(hold, hold_names[HOLD_OWN]) ? HOLD_OWN : HOLD_UNATTRIBUTED;
+	/* A site on release 0.7.0 ends a hold without removing its cause. */
+	if (receipt->hold == HOLD_OWN && cause.size && utf8_is_valid(cause))
+		memcpy(receipt->hold_cause, cause.data, utf8_fit(cause, RECEIPT_CAUSE_BYTES - 1));
 	receipt->attributes_holds =
 		stored_entry(work, object, "annotations", ATTRIBUTES_ANNOTATION).size;
 }
@@ -234,6 +240,7 @@ struct bytes receipt_write_check(struct workspace *work, const struct receipt *r
 		&edit, CHECKED_ANNOTATION,
 		workspace_format(work, "%lld", (long long)receipt->delivered_generation));
 	stored_edit_annotate(&edit, HELD_ANNOTATION, bytes_of_string(hold_names[receipt->hold]));
+	stored_edit_annotate(&edit, CAUSE_ANNOTATION, bytes_of_string(receipt->hold_cause));
 	stored_edit_annotate(&edit, ATTRIBUTES_ANNOTATION,
 			     bytes_of_string(receipt->attributes_holds ? "true" : ""));
 	return stored_edit_finish(&edit);

@@ -15,6 +15,7 @@
 #include "sync/twin/query/object_health.h"
 
 #define RECEIPTS_MAX 1000      /* of one site; more ReplicaSets in the namespace block it */
+#define RECEIPT_CAUSE_BYTES 400
 #define RECEIPT_FRESH_MS 30000 /* how long after a question its answer counts */
 #define RECEIPT_GRACE_MS 30000 /* how long after a delivery a failed object does not count */
 #define RECEIPT_BACKOFF_MAX 4  /* that time doubles this often for a site that answers slowly */
@@ -82,9 +83,10 @@ struct receipt {
 	int64_t recovering; /* the release of which a rebased site has only a part (rebase.h) */
 	struct receipt_images images;
 	struct receipt_notes notes;
-	/* The controller only reads these three. */
+	/* The controller only reads the remaining fields. */
 	int64_t checked_generation; /* the delivery after which the site looked for held changes */
 	enum receipt_hold hold;
+	char hold_cause[RECEIPT_CAUSE_BYTES]; /* a change that has failed admission, and why */
 	bool attributes_holds; /* The site keeps `hold` up to date, so its total does not matter. */
 };
 
@@ -102,8 +104,8 @@ struct receipt_origin {
 struct bytes receipt_write(struct workspace *work, const struct receipt *receipt, struct bytes old,
 			   const struct receipt_origin *origin);
 
-/* Writes the receipt's `hold` and `attributes_holds` into `old`, from which the receipt was read,
- * as the result for its last delivery.  Empty if `old` cannot be decoded. */
+/* Writes the receipt's `hold`, its cause and `attributes_holds` into `old`, from which the receipt
+ * was read, as the result for its last delivery.  Empty if `old` cannot be decoded. */
 struct bytes receipt_write_check(struct workspace *work, const struct receipt *receipt,
 				 struct bytes old);
 

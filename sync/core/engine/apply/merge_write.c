@@ -4,6 +4,7 @@
 #include "sync/core/engine/apply/merge_mistakes.h"
 #include "sync/core/engine/apply/overflow.h"
 #include "sync/core/engine/apply/spec_merge.h"
+#include "sync/core/engine/gate/ignore.h"
 #include "sync/core/engine/incarnation/resent.h"
 #include "sync/core/engine/recovery/lost_value.h"
 #include "sync/core/engine/recovery/recovery.h"
@@ -362,7 +363,7 @@ static enum err note_held(struct merge *merge, struct bytes key, const struct he
 	if (!held->why.size)
 		return held_record_drop(stamper, merge->apply, key);
 	stamper->staged |= held->cause == HELD_STAGED;
-	e = combination_is_held(held) ? ERR_OK : merge_note(merge, NOTICE_HELD, key, held->why);
+	e = ignore_is_momentary(held) ? ERR_OK : merge_note(merge, NOTICE_HELD, key, held->why);
 	return e ? e : held_record_put(stamper, merge->apply, key, held);
 }
 

@@ -9,6 +9,7 @@
 #include "sync/core/engine/gate/reads.h"
 #include "sync/core/engine/internal.h"
 #include "sync/core/engine/recovery/lost_hold.h"
+#include "sync/core/engine/trial/trial_gate.h"
 #include "sync/core/ledger/former_owners.h"
 #include "sync/core/ledger/journal.h"
 #include "sync/core/ledger/service_token.h"
@@ -120,7 +121,25 @@ static enum err apply_state(struct engine *engine, struct open_key *open,
 	return e;
 }
 
-/* Holds the change if `held` has a reason, or gets one because the change has prerequisites. */
+/* A change that a trial holds is shown only after its verdict or an approval, and a dependent
+ * change has had its trial.  Without a record, only the state tells whose the change is. */
+static enum err check_admission(struct engine *engine, struct open_key *open,
+				const struct visible *visible, const struct held_record *record,
+				struct bytes *ret_why)
+{
+	const struct reading reading = {open->stamper, open->apply, open->key, &open->state,
+					visible};
+
+	if (trial_is_reason(record->why) || dependent_is_held(record) ||
+	    ((!record->why.size || !open->row.live) &&
+	     !ignore_is_from_cloud(open->stamper->scope, &open->state)))
+		return ERR_OK;
+	return trial_check(engine, &reading, &open->row,
+			   (struct trial_circumstances){.is_late = true}, ret_why);
+}
+
+/* Holds the change if `held` has a reason, or gets one because the change needs a trial or has
+ * prerequisites. */
 static enum err hold_change(struct engine *engine, struct open_key *open,
 			    const struct visible *visible, struct held_record *held)
 {
@@ -134,11 +153,13 @@ static enum err hold_change(struct engine *engine, struct open_key *open,
 	/* Approving a dependent change overrides the prerequisites that are no longer held. */
 	if (!e && !dependent_is_held(&record))
 		change.prerequisites = record.prerequisites;
+	if (!e && !held->why.size)
+		e = check_admission(engine, open, visible, &record, &held->why);
 	if (!e)
 		e = dependent_check(engine, &change, &open->arena, held);
 	if (e || !held->why.size)
 		return e;
-	if (!dependent_is_held(held))
+	if (!dependent_is_held(held) && !trial_is_reason(held->why))
 		return held_record_put(open->stamper, open->apply, open->key, held);
 	record.cause = record.cause == HELD_UNFIT ? HELD_UNFIT : HELD_AFTER_CUT;
 	record.why = held->why;

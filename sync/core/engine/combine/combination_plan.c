@@ -5,12 +5,11 @@
 #include "shim/base/time_text.h"
 #include "sync/core/engine/internal.h"
 #include "sync/core/engine/key_report.h"
+#include "sync/core/object/api_address.h"
 #include "sync/core/object/document.h"
 #include "sync/core/object/object_json.h"
-#include "sync/core/rules/kind.h"
 
 #include <assert.h>
-#include <ctype.h>
 
 #define JSON_TYPE "application/json"
 
@@ -37,49 +36,6 @@ static bool refuse(struct combination_planning *planning, const char *why, const
 {
 	planning->plan->step = COMBINATION_REFUSED;
 	return join(planning, why, bytes_of_string(detail), "", &planning->plan->why);
-}
-
-/* --- the object's address --------------------------------------------------------------------- */
-
-/* Other characters would need escaping, and could make the path name something else. */
-static bool is_segment(struct bytes text)
-{
-	for (size_t i = 0; i < text.size; i++)
-		if (!isalnum(text.data[i]) && (!text.data[i] || !strchr("-._:", text.data[i])))
-			return false;
-	return text.size && text.data[0] != '.';
-}
-
-/* The key decides which resource is written, so the value's API group must be that of the key.  The
- * path stays empty if it is not. */
-static bool find_path(struct combination_planning *planning, struct bytes api_version)
-{
-	const struct rules_key *key = &planning->report.policy.subject.key;
-	const struct kind *kind = kind_of_path(key->resource);
-	bool is_core = !memchr(api_version.data, '/', api_version.size);
-	struct bytes version = api_version, plural = key->resource;
-	struct bytes group = is_core ? BYTES_LITERAL("core") : slice_cut(&version, '/');
-	bool is_of_key = kind ? kind_has_group(kind, group)
-			      : !is_core && bytes_equal(slice_cut(&plural, '/'), group);
-	struct bytes parts[] = {
-		bytes_of_string(is_core ? "/api/" : "/apis/"),
-		api_version,
-		BYTES_LITERAL("/namespaces/"),
-		key->namespace,
-		BYTES_LITERAL("/"),
-		kind ? kind_plural(plural) : plural,
-		BYTES_LITERAL("/"),
-		key->name,
-	};
-
-	if (!key->namespace.size || (kind && !kind->is_namespaced))
-		parts[2] = parts[3] = bytes_of(NULL, 0);
-	planning->namespace = parts[3];
-	planning->input.omits_empty = kind;
-	if (!is_of_key || !is_segment(group) || !is_segment(version) || !is_segment(parts[5]) ||
-	    !is_segment(key->name) || (parts[3].size && !is_segment(parts[3])))
-		return true;
-	return slice_join(planning->arena, parts, sizeof(parts) / sizeof(*parts), &planning->path);
 }
 
 /* --- requests --------------------------------------------------------------------------------- */
@@ -167,12 +123,18 @@ static bool plan_merge(struct combination_planning *planning)
 {
 	const char *api_version =
 		object_json_text(planning->input.versions[COMBINE_OURS], "apiVersion");
+	const struct rules_key *key = &planning->report.policy.subject.key;
+	const struct api_resource resource = api_resource_of(key);
 	struct combine_collision collision;
+	struct api_address address;
 	json_t *object;
 	bool ok;
 
-	if (!find_path(planning, bytes_of_string(api_version)))
+	if (!api_address_of(key, bytes_of_string(api_version), planning->arena, &address))
 		return false;
+	planning->path = address.object;
+	planning->namespace = resource.namespace;
+	planning->input.omits_empty = resource.kind;
 	if (!planning->path.size)
 		return refuse(planning, "the key is not that of a Kubernetes object of this type",
 			      "");

@@ -376,7 +376,7 @@ void combiner_pump(struct engine *engine)
 
 	while ((combiner->is_due || combiner->is_in_round) && !combiner->attempt &&
 	       engine_is_ready(engine) && !engine->recovery.groups && is_api_ready(engine) &&
-	       engine_now(engine) >= combiner->due_ms) {
+	       engine_now(engine) >= combiner->due_ms && !trials_claim_api(engine)) {
 		if (!combiner->is_in_round)
 			combiner->is_due = combiner->has_failure = false;
 		combiner->is_in_round = true;

@@ -6,7 +6,6 @@
 #include "sync/core/engine/decision/hub_authority.h"
 #include "sync/core/engine/gate/ignore.h"
 #include "sync/core/engine/key_report.h"
-#include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/key.h"
 #include "sync/core/reconcile/digest.h"
 
@@ -148,7 +147,7 @@ static bool visit_record(void *context, struct bytes key, struct bytes record)
 	struct held_change change = {.key = key};
 
 	if (ignore_is_record(record) || !held_record_decode(record, &change.held) ||
-	    change.held.cause == HELD_STAGED || combination_is_held(&change.held) ||
+	    change.held.cause == HELD_STAGED || ignore_is_momentary(&change.held) ||
 	    hub_authority_has_cause(&change.held) != scan->wants_guards)
 		return true;
 	arena_reset(&scan->scratch);

@@ -168,6 +168,16 @@ static enum err find_bootstrap(struct preparing *preparing, const struct entry *
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
+static bool has_webhooks(const struct engine *engine, const struct entry *entries, size_t count)
+{
+	for (size_t i = 0; trials_apply(engine) && i < count; i++)
+		if (entries[i].live &&
+		    slice_is(scope_key(engine->stamper->scope, entries[i].key).resource,
+			     VALIDATING_WEBHOOKS))
+			return true;
+	return false;
+}
+
 enum err gate_prepare(struct gating *gating, struct job *job, struct entry *entries, size_t count)
 {
 	struct engine *engine = job->engine;
@@ -181,6 +191,7 @@ enum err gate_prepare(struct gating *gating, struct job *job, struct entry *entr
 		return fault(ERR_NOMEM, "the state of the gates");
 	gating->run->reruns = engine->gate_reruns;
 	engine->gate_reruns = 0;
+	gating->has_webhooks = has_webhooks(engine, entries, count);
 	e = count ? held_index_load(engine) : ERR_OK;
 	if (e || !gates)
 		return e;

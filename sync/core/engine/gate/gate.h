@@ -30,7 +30,8 @@
  * that is something and controllers would do it; and what is in it waits with it, for an apiserver
  * deletes custom resources before their definition.
  *
- * A change that needs a held change is held with it, whatever the gates say (dependent.h).
+ * A change that needs a held change is held with it, whatever the gates say (dependent.h).  The last
+ * gate is the admission of the site's API server (trial_gate.h).
  *
  * Threads: the writer's, but for gate_prepare(). */
 #ifndef SYNC_ENGINE_GATE_H
@@ -78,6 +79,7 @@ struct gating {
 	bool has_bootstrap; /* The site has bootstrap data of k3s. */
 	bool is_oversized;  /* the one key of the message is too large (oversize.h) */
 	bool may_hold_for_combination;
+	bool has_webhooks; /* An entry is a ValidatingWebhookConfiguration. */
 };
 
 /* Entries whose deletion takes others along are moved before the rest.  After the merge the caller

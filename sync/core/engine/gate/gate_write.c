@@ -8,6 +8,7 @@
 #include "sync/core/engine/gate/limit.h"
 #include "sync/core/engine/gate/reads.h"
 #include "sync/core/engine/recovery/recovery.h"
+#include "sync/core/engine/trial/trial_gate.h"
 #include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/former_owners.h"
 #include "sync/core/ledger/mismatch_record.h"
@@ -311,7 +312,13 @@ static enum err check_hub_limit(struct merge *merge, const struct passing *passi
 /* Such a change has passed the gates, but what the peer has added to it has not. */
 static bool has_passed(const struct held_record *held)
 {
-	return dependent_is_held(held) || combination_is_held(held);
+	return dependent_is_held(held) || combination_is_held(held) || trial_is_reason(held->why);
+}
+
+/* The cause of a change that is held although it has passed the gates. */
+static enum held_cause cause_after_gates(const struct held_record *former)
+{
+	return former->why.size && former->cause == HELD_UNFIT ? HELD_UNFIT : HELD_AFTER_CUT;
 }
 
 static enum err check_gates(struct merge *merge, const struct passing *passing,
@@ -340,6 +347,43 @@ static enum err check_gates(struct merge *merge, const struct passing *passing,
 	return e ? e : note_other_causes(merge, passing, false, held);
 }
 
+/* In a full resync, an entry need not list its new writes, and a removal leaves no author. */
+static bool is_hubs_change(const struct merge *merge, const struct passing *passing)
+{
+	for (size_t i = 0; i < passing->unknown_count; i++)
+		if (ignore_is_cloud(merge->engine->stamper->scope, &passing->unknown[i].actor.site))
+			return true;
+	return !passing->unknown_count &&
+	       (ignore_is_from_cloud(merge->engine->stamper->scope, passing->merged) ||
+		!recovery_is_due(merge->engine, merge->group));
+}
+
+/* Any entry can make a held change effective, but a dependent change has had its trial. */
+static enum err check_admission(struct merge *merge, const struct passing *passing,
+				const struct held_record *former, struct held_record *held)
+{
+	struct engine *engine = merge->engine;
+	const struct reading reading = {engine->stamper, merge->apply, passing->entry->key,
+					passing->merged, passing->visible};
+	enum err e;
+
+	if (!trials_apply(engine) ||
+	    (!is_hubs_change(merge, passing) && (!former->why.size || dependent_is_held(former))))
+		return ERR_OK;
+	e = trial_check(
+		engine, &reading, passing->row,
+		(struct trial_circumstances){
+			.is_late = former->why.size || is_backlog(merge, passing),
+			.may_return = !former->why.size &&
+				      (merge->session || recovery_is_due(engine, merge->group)),
+			.may_bring_webhooks = merge->session || merge->gating->has_webhooks,
+		},
+		&held->why);
+	if (held->why.size)
+		held->cause = cause_after_gates(former);
+	return e;
+}
+
 static enum err check_prerequisites(struct merge *merge, const struct passing *passing,
 				    enum deletion_step step, const struct held_record *former,
 				    struct held_record *held)
@@ -363,8 +407,7 @@ static enum err check_prerequisites(struct merge *merge, const struct passing *p
 		e = held_index_add_losers(index, merge->engine->stamper->scope, change.key,
 					  passing->merged);
 	if (passes)
-		held->cause = former->why.size && former->cause == HELD_UNFIT ? HELD_UNFIT
-									      : HELD_AFTER_CUT;
+		held->cause = cause_after_gates(former);
 	run->must_rerun |= run->has_entries && index->by_effect.count > known;
 	run->must_rerun |= index->protections != protections; /* Their ancestors are unknown. */
 	run->has_entries = true;
@@ -388,6 +431,8 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 		e = check_gates(merge, passing, step, &former, ret_held);
 	if (!ret_held->why.size && passing->awaits_combination)
 		*ret_held = (struct held_record){.cause = HELD_AFTER_CUT, .why = COMBINATION_HOLD};
+	if (!e && !ret_held->why.size)
+		e = check_admission(merge, passing, &former, ret_held);
 	if (!e && engine_has_controllers(merge->engine))
 		e = check_prerequisites(merge, passing, step, &former, ret_held);
 	if (!e && !ret_held->why.size)
@@ -468,7 +513,7 @@ enum err gate_keeps(const struct open_key *open, bool *ret_keeps)
 	struct held_record held;
 	enum err e = held_record_get(stamper, open->apply, open->key, &held);
 
-	*ret_keeps = dependent_is_held(&held) || mismatch_of(&held);
+	*ret_keeps = dependent_is_held(&held) || trial_is_reason(held.why) || mismatch_of(&held);
 	if (e || !held.why.size || *ret_keeps)
 		return e;
 	e = reads_keeps(stamper, open->apply, &held, ret_keeps);

@@ -341,6 +341,8 @@ enum err held_index_load(struct engine *engine)
 	if (!engine_has_controllers(engine))
 		return ERR_OK;
 	e = engine->held_index ? ERR_OK : held_index_build(engine);
+	if (!e && trials_apply(engine))
+		e = webhooks_load(engine, &engine->trials.webhooks);
 	return e || !engine->held_index->protections ? e
 						     : add_ancestors(engine, engine->held_index);
 }

@@ -7,7 +7,7 @@
 #include "sync/core/ledger/unsendable.h"
 #include "sync/core/rules/site_secrets.h"
 
-static bool is_cloud(const struct scope *scope, const struct site *site)
+bool ignore_is_cloud(const struct scope *scope, const struct site *site)
 {
 	for (size_t i = 0; i < scope->site_count; i++)
 		if (!memcmp(&scope->sites[i].site, site, sizeof(*site)))
@@ -18,7 +18,7 @@ static bool is_cloud(const struct scope *scope, const struct site *site)
 static bool has_cloud_sibling(const struct scope *scope, const struct cell *cell)
 {
 	for (size_t i = 0; i < cell->count; i++)
-		if (is_cloud(scope, &cell->siblings[i].dot.actor.site))
+		if (ignore_is_cloud(scope, &cell->siblings[i].dot.actor.site))
 			return true;
 	return false;
 }

@@ -15,6 +15,8 @@
 #define SYNC_ENGINE_IGNORE_H
 
 #include "shim/base/slice.h"
+#include "sync/core/engine/trial/trial_hold.h"
+#include "sync/core/ledger/combination.h"
 #include "sync/core/ledger/held_record.h"
 #include "sync/core/ledger/key.h"
 
@@ -33,12 +35,21 @@ static inline bool ignore_is_record(struct bytes record)
 	return held_record_decode(record, &held) && ignore_is_reason(held.why);
 }
 
+/* Whether kedge itself is about to end the hold or to make it pending.  Such a hold is not counted,
+ * listed or logged. */
+static inline bool ignore_is_momentary(const struct held_record *held)
+{
+	return combination_is_held(held) || trial_is_untried(held->why);
+}
+
 /* Whether the rule is for Events or heartbeats. */
 static inline bool ignore_is_transient(const struct rule *rule)
 {
 	return rule->flow == FLOW_UP && (rule->group == GROUP_EVENTS || rule->coalesce_s);
 }
 
+/* Whether the ID is that of a hub. */
+bool ignore_is_cloud(const struct scope *scope, const struct site *site);
 /* Whether a client of a hub wrote part of the state, or the state is a deletion. */
 bool ignore_is_from_cloud(const struct scope *scope, const struct state *state);
 

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sync/core/engine/trial/trial_gate.h"
+
+#include "sync/core/engine/gate/gate.h"
+#include "sync/core/engine/gate/ignore.h"
+#include "sync/core/engine/trial/trial_change.h"
+
+/* The reason of the condition DisruptionTarget, which an API server sets before it evicts a Pod. */
+#define EVICTION_REASON "EvictionByEvictionAPI"
+
+struct authors {
+	bool has_site;	   /* Part of the state was not written in the cloud. */
+	bool has_eviction; /* The cloud's version of a Pod's status says that it is being evicted. */
+};
+
+static void note_authors(const struct scope *scope, const struct cell *cell,
+			 struct authors *authors)
+{
+	for (size_t i = 0; i < cell->count; i++) {
+		const struct sibling *sibling = &cell->siblings[i];
+
+		if (!ignore_is_cloud(scope, &sibling->dot.actor.site))
+			authors->has_site = true;
+		else if (slice_is(cell->id.field, "status") && sibling->value.size)
+			authors->has_eviction |=
+				memmem(sibling->value.data, sibling->value.size, EVICTION_REASON,
+				       strlen(EVICTION_REASON)) != NULL;
+	}
+}
+
+static struct authors find_authors(const struct reading *reading)
+{
+	const struct state *state = reading->state;
+	struct authors authors = {0};
+
+	for (size_t i = 0; i < state->count; i++) {
+		const struct birth *birth = &state->births[i];
+
+		for (size_t j = 0;
+		     bytes_equal(birth->uid, reading->visible->uid) && j < birth->count; j++)
+			note_authors(reading->stamper->scope, &birth->cells[j], &authors);
+	}
+	return authors;
+}
+
+static enum err read_namespace(const struct reading *reading, const struct rules_key *key,
+			       struct bytes *ret_value)
+{
+	struct apply_row row = {0};
+	struct bytes parent;
+	struct arena arena;
+	enum err e;
+
+	arena_init(&arena, KEY_ARENA_BYTES);
+	e = gate_parent_key(reading->stamper->scope->view.rules, key, false, &arena, &parent);
+	if (!e && parent.size)
+		e = space_get(reading->apply, parent, &row);
+	arena_fini(&arena);
+	*ret_value = !e && row.live ? row.kv.value : bytes_of(NULL, 0);
+	return e;
+}
+
+/* A new Pod acts at once, so it waits for the webhooks that arrive with it.  Other kinds must not,
+ * because those webhooks may need them in order to start. */
+static enum err check_object(const struct webhooks *webhooks, const struct reading *reading,
+			     const struct apply_row *row, struct trial_circumstances circumstances,
+			     struct bytes *ret_why)
+{
+	const struct shown values[] = {key_shown(row), visible_shown(reading->visible)};
+	struct trial_change change = {.key = scope_key(reading->stamper->scope, reading->key)};
+	const struct authors authors = find_authors(reading);
+	struct bytes namespace;
+	enum err e;
+
+	if (circumstances.may_return && !row->live && authors.has_site)
+		return ERR_OK;
+	e = read_namespace(reading, &change.key, &namespace);
+	if (!e && trial_change_open(&change, values, namespace)) {
+		if (circumstances.is_late && authors.has_eviction && trial_change_ends_pod(&change))
+			*ret_why = BYTES_LITERAL(TRIAL_EVICTION_MARK TRIAL_UNTRIED);
+		else if (trial_change_coverage(&change, webhooks) ||
+			 trial_change_adds_debugger(&change) ||
+			 (circumstances.may_bring_webhooks && trial_change_is_of_pod(&change) &&
+			  !change.is_update))
+			*ret_why = BYTES_LITERAL(TRIAL_MARK TRIAL_UNTRIED);
+	}
+	trial_change_close(&change);
+	return e;
+}
+
+/* A new webhook must not overtake the untried objects that it needs, because it may block them. */
+static bool would_overtake(const struct trials *trials, const struct rules_key *key,
+			   const struct apply_row *row)
+{
+	return atomic_load(&trials->has_untried) && !row->live &&
+	       (slice_is(key->resource, VALIDATING_WEBHOOKS) ||
+		slice_is(key->resource, MUTATING_WEBHOOKS));
+}
+
+enum err trial_check(struct engine *engine, const struct reading *reading,
+		     const struct apply_row *row, struct trial_circumstances circumstances,
+		     struct bytes *ret_why)
+{
+	const struct scope *scope = reading->stamper->scope;
+	struct trials *trials = &engine->trials;
+	struct rules_key key;
+	enum err e = ERR_OK;
+
+	if (!trials_apply(engine) || !reading->visible->present ||
+	    shown_equal(visible_shown(reading->visible), key_shown(row)))
+		return ERR_OK;
+	key = scope_key(scope, reading->key);
+	if (would_overtake(trials, &key, row))
+		*ret_why = BYTES_LITERAL(TRIAL_MARK TRIAL_UNTRIED);
+	else if (slice_is(key.resource, "pods") ||
+		 (json_array_size(trials->webhooks.validating.webhooks) && !trial_is_exempt(&key) &&
+		  !ignore_is_transient(rules_find(scope->view.rules, reading->key)) &&
+		  webhooks_covering(&trials->webhooks,
+				    &(struct webhook_subject){.resource = api_resource_of(&key)})))
+		e = check_object(&trials->webhooks, reading, row, circumstances, ret_why);
+	if (ret_why->size)
+		atomic_store(&trials->has_untried, true);
+	return e;
+}

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* trial_hold.h - the reasons of changes that wait for the verdict of the site's API server.
+ *
+ * Such a change has passed every gate, or has been approved there.  It is *untried* at first, which
+ * needs no operator, and is neither listed nor counted.  If its trial fails (trials.h), the cause
+ * replaces that reason, and the change is pending.
+ *
+ * As for a dependent change, the record has the cause AFTER_CUT, or UNFIT if the key has no view.
+ * Release 0.7.0 therefore reads it as a change that needs approval.  Pure; any thread. */
+#ifndef SYNC_CORE_ENGINE_TRIAL_TRIAL_HOLD_H
+#define SYNC_CORE_ENGINE_TRIAL_TRIAL_HOLD_H
+
+#include "shim/base/slice.h"
+
+/* Held records store these four texts and are recognized by them, so they must never change. */
+#define TRIAL_MARK "admission: "
+#define TRIAL_EVICTION_MARK "eviction: "
+#define TRIAL_UNTRIED "not tried yet"
+#define TRIAL_NO_CREDENTIAL "the Pod needs approval, because kedge cannot try it. "
+
+/* Returns false unless the reason is that of a trial. */
+static inline bool trial_skip_mark(struct bytes *why)
+{
+	return slice_skip(why, TRIAL_MARK) || slice_skip(why, TRIAL_EVICTION_MARK);
+}
+
+static inline bool trial_is_reason(struct bytes why)
+{
+	return trial_skip_mark(&why);
+}
+
+static inline bool trial_is_eviction(struct bytes why)
+{
+	return slice_skip(&why, TRIAL_EVICTION_MARK);
+}
+
+static inline bool trial_is_untried(struct bytes why)
+{
+	return trial_skip_mark(&why) && slice_is(why, TRIAL_UNTRIED);
+}
+
+/* Whether an approval would overrule the site's API server or its settings. */
+static inline bool trial_is_overruled_by_approval(struct bytes why)
+{
+	return trial_skip_mark(&why) && !slice_skip(&why, TRIAL_NO_CREDENTIAL);
+}
+
+#endif
