@@ -39,8 +39,8 @@
 	SWITCH("--promote-from-hub", "Let operators at the hub promote a machine " \
 				     "of the pair if the other does not return."), \
 	FLAG("--pod-access", "off|logs|all", \
-	     "Allow kubectl logs through the hub, or also exec, attach, cp and " \
-	     "port-forward. No level restricts kubectl debug. Default: off.", \
+	     "Allow kubectl logs through the hub, or also exec, attach, cp, " \
+	     "port-forward and kubectl debug. Default: off.", \
 	     .kind = FLAG_CHOICE), \
 	FLAG("--pod-access-namespaces", "LIST", \
 	     "The namespaces that --pod-access opens, or * for all."), \

@@ -121,23 +121,6 @@ static enum err apply_state(struct engine *engine, struct open_key *open,
 	return e;
 }
 
-/* A change that a trial holds is shown only after its verdict or an approval, and a dependent
- * change has had its trial.  Without a record, only the state tells whose the change is. */
-static enum err check_admission(struct engine *engine, struct open_key *open,
-				const struct visible *visible, const struct held_record *record,
-				struct bytes *ret_why)
-{
-	const struct reading reading = {open->stamper, open->apply, open->key, &open->state,
-					visible};
-
-	if (trial_is_reason(record->why) || dependent_is_held(record) ||
-	    ((!record->why.size || !open->row.live) &&
-	     !ignore_is_from_cloud(open->stamper->scope, &open->state)))
-		return ERR_OK;
-	return trial_check(engine, &reading, &open->row,
-			   (struct trial_circumstances){.is_late = true}, ret_why);
-}
-
 /* Holds the change if `held` has a reason, or gets one because the change needs a trial or has
  * prerequisites. */
 static enum err hold_change(struct engine *engine, struct open_key *open,
@@ -154,7 +137,7 @@ static enum err hold_change(struct engine *engine, struct open_key *open,
 	if (!e && !dependent_is_held(&record))
 		change.prerequisites = record.prerequisites;
 	if (!e && !held->why.size)
-		e = check_admission(engine, open, visible, &record, &held->why);
+		e = trial_check_shown(engine, open, visible, &record, &held->why);
 	if (!e)
 		e = dependent_check(engine, &change, &open->arena, held);
 	if (e || !held->why.size)

@@ -347,43 +347,6 @@ static enum err check_gates(struct merge *merge, const struct passing *passing,
 	return e ? e : note_other_causes(merge, passing, false, held);
 }
 
-/* In a full resync, an entry need not list its new writes, and a removal leaves no author. */
-static bool is_hubs_change(const struct merge *merge, const struct passing *passing)
-{
-	for (size_t i = 0; i < passing->unknown_count; i++)
-		if (ignore_is_cloud(merge->engine->stamper->scope, &passing->unknown[i].actor.site))
-			return true;
-	return !passing->unknown_count &&
-	       (ignore_is_from_cloud(merge->engine->stamper->scope, passing->merged) ||
-		!recovery_is_due(merge->engine, merge->group));
-}
-
-/* Any entry can make a held change effective, but a dependent change has had its trial. */
-static enum err check_admission(struct merge *merge, const struct passing *passing,
-				const struct held_record *former, struct held_record *held)
-{
-	struct engine *engine = merge->engine;
-	const struct reading reading = {engine->stamper, merge->apply, passing->entry->key,
-					passing->merged, passing->visible};
-	enum err e;
-
-	if (!trials_apply(engine) ||
-	    (!is_hubs_change(merge, passing) && (!former->why.size || dependent_is_held(former))))
-		return ERR_OK;
-	e = trial_check(
-		engine, &reading, passing->row,
-		(struct trial_circumstances){
-			.is_late = former->why.size || is_backlog(merge, passing),
-			.may_return = !former->why.size &&
-				      (merge->session || recovery_is_due(engine, merge->group)),
-			.may_bring_webhooks = merge->session || merge->gating->has_webhooks,
-		},
-		&held->why);
-	if (held->why.size)
-		held->cause = cause_after_gates(former);
-	return e;
-}
-
 static enum err check_prerequisites(struct merge *merge, const struct passing *passing,
 				    enum deletion_step step, const struct held_record *former,
 				    struct held_record *held)
@@ -431,8 +394,11 @@ enum err gate_decide(struct merge *merge, const struct passing *passing,
 		e = check_gates(merge, passing, step, &former, ret_held);
 	if (!ret_held->why.size && passing->awaits_combination)
 		*ret_held = (struct held_record){.cause = HELD_AFTER_CUT, .why = COMBINATION_HOLD};
-	if (!e && !ret_held->why.size)
-		e = check_admission(merge, passing, &former, ret_held);
+	if (!e && !ret_held->why.size && trials_apply(merge->engine)) {
+		e = trial_check_merged(merge, passing, &former, is_backlog(merge, passing),
+				       &ret_held->why);
+		ret_held->cause = ret_held->why.size ? cause_after_gates(&former) : ret_held->cause;
+	}
 	if (!e && engine_has_controllers(merge->engine))
 		e = check_prerequisites(merge, passing, step, &former, ret_held);
 	if (!e && !ret_held->why.size)

@@ -9,6 +9,9 @@
 
 #include "sync/core/engine/trial/trial_requests.h"
 
+struct job;
+struct open_key;
+
 enum trial_verdict {
 	TRIAL_OPEN,    /* The next request has to be sent. */
 	TRIAL_NOTHING, /* The record stays as it is. */
@@ -37,5 +40,11 @@ bool trial_take_answer(struct trial *trial, unsigned status, struct bytes body,
 /* Discards the verdict if the hub has sent another version meanwhile.  It also passes a change that
  * may repair the webhook on which the trial has failed. */
 enum err trial_confirm(struct engine *engine, struct trial *trial);
+/* Whether the verdict changes a held record that has this reason. */
+bool trial_is_news(const struct trial *trial, struct bytes why);
+/* On the writer: applies the change, or gives it its new reason.  If that is worth a line in the
+ * log, sets *ret_notice, in the job's arena. */
+enum err trial_record(struct job *job, struct open_key *open, const struct trial *trial,
+		      struct bytes *ret_notice);
 
 #endif

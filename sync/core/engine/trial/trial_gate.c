@@ -1,12 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/engine/trial/trial_gate.h"
 
-#include "sync/core/engine/gate/gate.h"
+#include "sync/core/engine/gate/dependent.h"
 #include "sync/core/engine/gate/ignore.h"
+#include "sync/core/engine/recovery/recovery.h"
 #include "sync/core/engine/trial/trial_change.h"
 
 /* The reason of the condition DisruptionTarget, which an API server sets before it evicts a Pod. */
 #define EVICTION_REASON "EvictionByEvictionAPI"
+
+struct trial_circumstances {
+	/* The change may be old, and so may the disruption budget on which it relied. */
+	bool is_late;
+	/* The site's own objects may be returning, in a full resync or a recovery. */
+	bool may_return;
+	/* Webhooks may become effective together with the change. */
+	bool may_bring_webhooks;
+};
 
 struct authors {
 	bool has_site;	   /* Part of the state was not written in the cloud. */
@@ -97,9 +107,9 @@ static bool would_overtake(const struct trials *trials, const struct rules_key *
 		slice_is(key->resource, MUTATING_WEBHOOKS));
 }
 
-enum err trial_check(struct engine *engine, const struct reading *reading,
-		     const struct apply_row *row, struct trial_circumstances circumstances,
-		     struct bytes *ret_why)
+static enum err check(struct engine *engine, const struct reading *reading,
+		      const struct apply_row *row, struct trial_circumstances circumstances,
+		      struct bytes *ret_why)
 {
 	const struct scope *scope = reading->stamper->scope;
 	struct trials *trials = &engine->trials;
@@ -110,6 +120,7 @@ enum err trial_check(struct engine *engine, const struct reading *reading,
 	    shown_equal(visible_shown(reading->visible), key_shown(row)))
 		return ERR_OK;
 	key = scope_key(scope, reading->key);
+	circumstances.may_bring_webhooks |= atomic_load(&trials->has_untried);
 	if (would_overtake(trials, &key, row))
 		*ret_why = BYTES_LITERAL(TRIAL_MARK TRIAL_UNTRIED);
 	else if (slice_is(key.resource, "pods") ||
@@ -121,4 +132,53 @@ enum err trial_check(struct engine *engine, const struct reading *reading,
 	if (ret_why->size)
 		atomic_store(&trials->has_untried, true);
 	return e;
+}
+
+/* In a full resync, an entry need not list its new writes, and a removal leaves no author. */
+static bool is_hubs_change(const struct merge *merge, const struct passing *passing)
+{
+	for (size_t i = 0; i < passing->unknown_count; i++)
+		if (ignore_is_cloud(merge->engine->stamper->scope, &passing->unknown[i].actor.site))
+			return true;
+	return !passing->unknown_count &&
+	       (ignore_is_from_cloud(merge->engine->stamper->scope, passing->merged) ||
+		!recovery_is_due(merge->engine, merge->group));
+}
+
+/* Any entry can make a held change effective, but a dependent change has had its trial. */
+enum err trial_check_merged(struct merge *merge, const struct passing *passing,
+			    const struct held_record *former, bool is_backlog,
+			    struct bytes *ret_why)
+{
+	struct engine *engine = merge->engine;
+	const struct reading reading = {engine->stamper, merge->apply, passing->entry->key,
+					passing->merged, passing->visible};
+	const bool was_held = former->why.size;
+	const struct trial_circumstances circumstances = {
+		.is_late = was_held || is_backlog,
+		.may_return =
+			!was_held && (merge->session || recovery_is_due(engine, merge->group)),
+		.may_bring_webhooks = merge->session || merge->gating->has_webhooks,
+	};
+
+	if (!is_hubs_change(merge, passing) && (!was_held || dependent_is_held(former)))
+		return ERR_OK;
+	return check(engine, &reading, passing->row, circumstances, ret_why);
+}
+
+/* A change that a trial holds is shown only after its verdict or an approval.  Without a record,
+ * only the state tells whose the change is. */
+enum err trial_check_shown(struct engine *engine, const struct open_key *open,
+			   const struct visible *visible, const struct held_record *record,
+			   struct bytes *ret_why)
+{
+	const struct reading reading = {open->stamper, open->apply, open->key, &open->state,
+					visible};
+
+	if (trial_is_reason(record->why) || dependent_is_held(record) ||
+	    ((!record->why.size || !open->row.live) &&
+	     !ignore_is_from_cloud(open->stamper->scope, &open->state)))
+		return ERR_OK;
+	return check(engine, &reading, &open->row, (struct trial_circumstances){.is_late = true},
+		     ret_why);
 }

@@ -10,7 +10,6 @@
 #include "sync/core/engine/trial/trial_hold.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <http_parser.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,6 +28,7 @@
 struct trial_item {
 	struct bytes key;
 	int64_t revision;
+	bool is_pod;
 	bool has_failed;
 };
 
@@ -58,6 +58,7 @@ static bool is_api_ready(const struct engine *engine)
 /* --- queues ----------------------------------------------------------------------------------- */
 
 struct queue_filling {
+	const struct scope *scope;
 	struct trial_queue *queue;
 	bool wants_untried;
 	bool lacks_memory;
@@ -77,14 +78,19 @@ static bool add_item(void *context, struct bytes key, struct bytes record)
 						BATCH_TRIALS_MAX, sizeof(*queue->items))) ||
 				!arena_copy(&queue->arena, key, &key);
 	if (!filling->lacks_memory)
-		queue->items[queue->count++] = (struct trial_item){key, .revision = held.revision};
+		queue->items[queue->count++] = (struct trial_item){
+			key, held.revision,
+			.is_pod = slice_is(scope_key(filling->scope, key).resource, "pods")};
 	return !filling->lacks_memory;
 }
 
+/* Pods come last, and in batches of their own, so that they meet the webhooks that were held. */
 static int compare_items(const void *left, const void *right)
 {
 	const struct trial_item *a = left, *b = right;
 
+	if (a->is_pod != b->is_pod)
+		return a->is_pod - b->is_pod;
 	if (a->revision != b->revision)
 		return a->revision < b->revision ? -1 : 1;
 	return bytes_compare(a->key, b->key);
@@ -99,7 +105,8 @@ static void clear_queue(struct trial_queue *queue)
 static enum err fill_queue(struct engine *engine, struct trial_queue *queue)
 {
 	struct trials *trials = &engine->trials;
-	struct queue_filling filling = {queue, .wants_untried = queue == &trials->untried};
+	struct queue_filling filling = {engine->stamper->scope, queue,
+					.wants_untried = queue == &trials->untried};
 	enum err e;
 
 	arena_init(&queue->arena, HELD_INDEX_BYTES_MAX);
@@ -112,9 +119,9 @@ static enum err fill_queue(struct engine *engine, struct trial_queue *queue)
 		qsort(queue->items, queue->count, sizeof(*queue->items), compare_items);
 	if (filling.wants_untried) {
 		atomic_store(&trials->has_untried, queue->count > 0);
-		trials->slow_coverage = 0;
 	} else {
 		trials->has_pending = queue->count > 0;
+		trials->slow_coverage = queue->count ? trials->slow_coverage : 0;
 		trials->has_failure = false;
 	}
 	return ERR_OK;
@@ -158,61 +165,6 @@ static void postpone_batch(struct engine *engine, size_t count)
 
 /* --- the job that applies the verdicts -------------------------------------------------------- */
 
-static struct bytes skip_digits(struct bytes text)
-{
-	while (text.size && isdigit(text.data[0]))
-		text = bytes_of(text.data + 1, text.size - 1);
-	return text;
-}
-
-/* Errors contain ports and times.  Storing each would write to the disk and the link for ever. */
-static bool is_same_cause(struct bytes one, struct bytes other)
-{
-	for (;;) {
-		one = skip_digits(one);
-		other = skip_digits(other);
-		if (!one.size || !other.size || one.data[0] != other.data[0])
-			return !one.size && !other.size;
-		one = bytes_of(one.data + 1, one.size - 1);
-		other = bytes_of(other.data + 1, other.size - 1);
-	}
-}
-
-static enum err replace_reason(struct job *job, struct open_key *open, struct held_record *held,
-			       struct bytes why, struct bytes *ret_notice)
-{
-	const struct bytes parts[] = {
-		bytes_of_string(trial_is_eviction(held->why) ? TRIAL_EVICTION_MARK : TRIAL_MARK),
-		why};
-
-	if (!slice_join(&job->arena, parts, 2, &why))
-		return fault(ERR_NOMEM, "a reason");
-	if (is_same_cause(why, held->why))
-		return ERR_OK;
-	*ret_notice = held->why = why;
-	return held_record_put(open->stamper, open->apply, open->key, held);
-}
-
-static enum err apply_verdict(struct job *job, struct open_key *open, const struct trial *trial,
-			      struct bytes *ret_notice)
-{
-	struct held_record held;
-	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
-
-	if (e || !trial_is_reason(held.why))
-		return e;
-	if (trial->verdict != TRIAL_PASSED)
-		return replace_reason(job, open, &held, trial->why, ret_notice);
-	e = show_reviewed(job->engine, open);
-	if (e == ERR_MALFORMED)
-		return replace_reason(job, open, &held,
-				      BYTES_LITERAL("the local apiserver cannot read the object"),
-				      ret_notice);
-	if (!trial_is_untried(held.why))
-		*ret_notice = BYTES_LITERAL("the pending change has passed the site's admission");
-	return e;
-}
-
 static enum err run_verdicts(struct job *job, struct space_apply *apply)
 {
 	struct trial_batch *batch = job->engine->trials.batch;
@@ -226,7 +178,7 @@ static enum err run_verdicts(struct job *job, struct space_apply *apply)
 			continue;
 		e = key_open(job->engine->stamper, apply, batch->trials[i].key, &open);
 		if (!e)
-			e = apply_verdict(job, &open, &batch->trials[i], &batch->notices[i]);
+			e = trial_record(job, &open, &batch->trials[i], &batch->notices[i]);
 		key_close(&open);
 	}
 	return e;
@@ -249,9 +201,7 @@ static enum err prepare_verdicts(struct job *job)
 			e = trial_confirm(engine, trial);
 		if (!e)
 			e = held_record_read(&engine->reader, trial->key, &job->arena, &held);
-		has_news |=
-			!e && trial->verdict != TRIAL_NOTHING && trial_skip_mark(&held.why) &&
-			(trial->verdict == TRIAL_PASSED || !is_same_cause(held.why, trial->why));
+		has_news |= !e && trial_is_news(trial, held.why);
 	}
 	return e || has_news ? e : ERR_AGAIN;
 }
@@ -369,8 +319,10 @@ void trials_answered(struct engine *engine, unsigned status, struct bytes body)
 		engine_die(engine, fault(ERR_NOMEM, "the answer of an API server"));
 		return;
 	}
-	if (is_slow && trial->verdict != TRIAL_OPEN && batch->queue == &trials->untried)
+	if (is_slow && trial->verdict != TRIAL_OPEN)
 		trials->slow_coverage = trial->coverage;
+	else if (!is_slow && trials->slow_coverage == trial->coverage)
+		trials->slow_coverage = 0;
 	if (is_slow && trial->verdict == TRIAL_FAILED)
 		trials->rest_ms = engine_now(engine) + FAILURE_PAUSE_MS_MAX;
 	if (!is_slow && deserves_second_try(trials, status))
@@ -393,7 +345,9 @@ static enum err prepare_batch(struct job *job)
 	if (!e && !queue->count)
 		e = fill_queue(engine, queue);
 	while (!e && batch->count < MIN(BATCH_TRIALS_MAX, queue->count - queue->next) &&
-	       bytes < BATCH_BYTES) {
+	       bytes < BATCH_BYTES &&
+	       queue->items[queue->next + batch->count].is_pod ==
+		       queue->items[queue->next].is_pod) {
 		struct trial *trial = &batch->trials[batch->count];
 
 		trial->key = queue->items[queue->next + batch->count++].key;

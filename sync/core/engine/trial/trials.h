@@ -39,7 +39,7 @@ struct trials {
 	struct trial_batch *batch;  /* or NULL */
 	bool has_turn;		    /* The combiner has used the API server last. */
 	bool has_failure;	    /* in this sweep */
-	uint64_t slow_coverage;	    /* of an untried change whose answer was slow, or 0 */
+	uint64_t slow_coverage;	    /* of a change whose answer was slow, or 0 */
 	int64_t due_ms;		    /* Nothing is tried before this time. */
 	int64_t sweep_ms, pause_ms; /* News can bring the next sweep forward, */
 	int64_t rest_ms;	    /* but not before this time. */

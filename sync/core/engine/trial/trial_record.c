@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* trial_record.c - applies the verdict of a trial to the held change. */
+#include "sync/core/engine/gate/gate.h"
+#include "sync/core/engine/trial/trial.h"
+#include "sync/core/engine/trial/trial_hold.h"
+
+#include <ctype.h>
+
+static struct bytes skip_digits(struct bytes text)
+{
+	while (text.size && isdigit(text.data[0]))
+		text = bytes_of(text.data + 1, text.size - 1);
+	return text;
+}
+
+/* Errors contain ports and times.  Storing each would write to the disk and the link for ever. */
+static bool is_same_cause(struct bytes one, struct bytes other)
+{
+	for (;;) {
+		one = skip_digits(one);
+		other = skip_digits(other);
+		if (!one.size || !other.size || one.data[0] != other.data[0])
+			return !one.size && !other.size;
+		one = bytes_of(one.data + 1, one.size - 1);
+		other = bytes_of(other.data + 1, other.size - 1);
+	}
+}
+
+static enum err replace_reason(struct job *job, struct open_key *open, struct held_record *held,
+			       struct bytes why, struct bytes *ret_notice)
+{
+	const struct bytes parts[] = {
+		bytes_of_string(trial_is_eviction(held->why) ? TRIAL_EVICTION_MARK : TRIAL_MARK),
+		why};
+
+	if (!slice_join(&job->arena, parts, 2, &why))
+		return fault(ERR_NOMEM, "a reason");
+	if (is_same_cause(why, held->why))
+		return ERR_OK;
+	*ret_notice = held->why = why;
+	return held_record_put(open->stamper, open->apply, open->key, held);
+}
+
+enum err trial_record(struct job *job, struct open_key *open, const struct trial *trial,
+		      struct bytes *ret_notice)
+{
+	struct held_record held;
+	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
+
+	if (e || !trial_is_reason(held.why))
+		return e;
+	if (trial->verdict != TRIAL_PASSED)
+		return replace_reason(job, open, &held, trial->why, ret_notice);
+	e = show_reviewed(job->engine, open);
+	if (e == ERR_MALFORMED)
+		return replace_reason(job, open, &held,
+				      BYTES_LITERAL("the local apiserver cannot read the object"),
+				      ret_notice);
+	if (!trial_is_untried(held.why))
+		*ret_notice = BYTES_LITERAL("the pending change has passed the site's admission");
+	return e;
+}
+
+bool trial_is_news(const struct trial *trial, struct bytes why)
+{
+	return trial->verdict != TRIAL_NOTHING && trial_skip_mark(&why) &&
+	       (trial->verdict == TRIAL_PASSED || !is_same_cause(why, trial->why));
+}

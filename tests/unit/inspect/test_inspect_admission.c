@@ -1,0 +1,581 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_inspect_admission.c - a site tries the hub's changes with its API server first. */
+#include "sync/core/engine/trial/trial_change.h"
+#include "sync/core/engine/trial/trials.h"
+#include "sync/fleet/images/image_holder.h"
+#include "sync/fleet/layout.h"
+#include "sync/kube/upgrade_definition.h"
+#include "tests/unit/inspect/api_server.h"
+
+#define POLICY "/registry/validatingwebhookconfigurations/policy"
+#define MAP "/registry/configmaps/shop/map"
+#define POD "/registry/pods/shop/web"
+#define DENIAL "admission webhook \"policy.example\" denied the request:\n\n no bad\tthings"
+#define BROKEN "Internal error occurred: failed calling webhook \"policy.example\": refused"
+#define CONTAINER "'containers':[{'name':'a'}]"
+#define DEBUGGER CONTAINER ",'ephemeralContainers':[{'name':'debug'}]"
+
+/* The API server denies each object with the word "bad", and mutates one with "inject". */
+static struct policy_server {
+	unsigned requests;
+	unsigned status; /* If `message` is set, each answer is this failure. */
+	const char *message, *reason;
+	int64_t takes_ms;
+	bool allows_debugging;
+} policy;
+
+static bool allows_debugging(void *context, struct bytes namespace)
+{
+	(void)context;
+	return policy.allows_debugging && bytes_equal(namespace, BYTES_LITERAL("shop"));
+}
+
+static bool answer_request(void)
+{
+	const char *message = policy.message;
+	unsigned code = message ? policy.status : 201;
+	json_t *body;
+	char *text;
+
+	if (!api.is_called)
+		return false;
+	if (!message && strstr(api.body, "bad")) {
+		message = DENIAL;
+		code = 400;
+	}
+	body = message ? json_pack("{ss ss*}", "message", message, "reason", policy.reason)
+		       : json_loads(api.body, 0, NULL);
+	if (strstr(api.body, "inject"))
+		json_object_set_new(json_object_get(body, "spec"), "hostPID", json_false());
+	text = json_dumps(body, 0);
+	api.is_called = false;
+	policy.requests++;
+	rig.now_ms += policy.takes_ms;
+	engine_api_answered(site->engine, code, bytes_of_string(code ? text : message));
+	free(text);
+	json_decref(body);
+	return true;
+}
+
+static void serve(void)
+{
+	for (unsigned i = 0; i < 3; i++) {
+		settle();
+		for (unsigned j = 0; j < 200 && answer_request(); j++)
+			rig_settle(&rig);
+	}
+}
+
+static void sweep(void)
+{
+	rig.now_ms += TRIALS_PAUSE_MS_MAX;
+	serve();
+}
+
+/* The texts have single quotes in the place of double ones. */
+static void store(struct rig_site *server, const char *key, const char *type, const char *uid,
+		  const char *metadata, const char *rest)
+{
+	char text[2048];
+
+	snprintf(text, sizeof(text), "{%s,'metadata':{'name':'%s','uid':'%s'%s},%s}", type,
+		 strrchr(key, '/') + 1, uid, metadata, rest);
+	for (char *at = text; (at = strchr(at, '\''));)
+		*at = '"';
+	rig_put(server, key, text);
+}
+
+static void put_map(struct rig_site *server, const char *key, const char *metadata,
+		    const char *value)
+{
+	char data[128];
+
+	snprintf(data, sizeof(data), "'data':{'a':'%s'}", value);
+	store(server, key, "'kind':'ConfigMap','apiVersion':'v1'", "1", metadata, data);
+}
+
+static void put_pod(struct rig_site *server, const char *uid, const char *metadata,
+		    const char *spec, const char *pod_status)
+{
+	char rest[512];
+
+	snprintf(rest, sizeof(rest), "'spec':{%s},'status':{%s}", spec, pod_status);
+	store(server, POD, "'kind':'Pod','apiVersion':'v1'", uid, metadata, rest);
+}
+
+static void put_webhook(struct rig_site *server, const char *key, const char *resources,
+			const char *more)
+{
+	char rest[1024];
+
+	snprintf(rest, sizeof(rest),
+		 "'webhooks':[{'name':'policy.example','clientConfig':{'service':{'namespace':"
+		 "'shop','name':'judge'}},'rules':[{'apiGroups':['*'],'operations':['CREATE',"
+		 "'UPDATE'],'resources':[%s]}]%s}]",
+		 resources, more);
+	store(server, key,
+	      "'kind':'ValidatingWebhookConfiguration','apiVersion':'admissionregistration.k8s.io/"
+	      "v1'",
+	      "1", "", rest);
+}
+
+static void start_apart(const char *gates, const char *resources)
+{
+	memset(&policy, 0, sizeof(policy));
+	start_twin(gates);
+	site->config.host.allows_debugging = allows_debugging;
+	start_api(NULL);
+	if (resources)
+		put_webhook(site, POLICY, resources, "");
+	meet();
+	part();
+}
+
+static void reconnect(void)
+{
+	rig.link_count = 0;
+	rig_connect(&rig, HUB, BERLIN);
+	serve();
+}
+
+static void start_policy(const char *resources)
+{
+	transfer = BY_WINDOW;
+	start_apart("{}", resources);
+	reconnect();
+}
+
+static void expect_reason(const char *text)
+{
+	ask(BERLIN, "pending list");
+	says(text);
+}
+
+static void conclude(void)
+{
+	serve();
+	rig_expect_equal(&rig);
+	expect_held(0);
+	end();
+}
+
+static void test_an_accepted_change_needs_no_operator(void **state)
+{
+	(void)state;
+	start_policy("'configmaps'");
+	put_map(hub, MAP, "", "good");
+	put(SECRET, "");
+	settle();
+	assert_null(rig_get(site, MAP));
+	assert_non_null(rig_get(site, SECRET));
+	expect_held(0);
+	assert_string_equal(api.method, "POST");
+	assert_non_null(strstr(api.path, "/api/v1/namespaces/shop/configmaps?dryRun=All"));
+	serve();
+	put_map(hub, MAP, "", "better");
+	serve();
+	assert_string_equal(api.method, "PUT");
+	assert_non_null(strstr(api.path, "/shop/configmaps/map?dryRun=All"));
+	assert_non_null(strstr(api.body, "resourceVersion"));
+	assert_true(shows(site, MAP, "better"));
+	rig_delete(hub, MAP);
+	serve();
+	assert_int_equal(policy.requests, 2);
+	assert_int_equal(site->notices[NOTICE_HELD], 0);
+	conclude();
+}
+
+static void test_a_denied_change_is_pending_until_it_is_corrected(void **state)
+{
+	(void)state;
+	for (transfer = BY_WINDOW; transfer <= BY_MANY_COMMITS; transfer++) {
+		start_apart("{}", "'*'");
+		site->config.reveal_keys = transfer == BY_MANY_COMMITS;
+		restart_site();
+		put_map(hub, MAP, "", "bad");
+		put_map(hub, MAPS "1", "", "good");
+		deliver();
+		reconnect();
+		expect_reason("admission: admission webhook \"policy.example\" denied the request: "
+			      "no bad things");
+		ask(BERLIN, "pending approve --all");
+		says("have not passed the site's admission");
+		sweep();
+		assert_null(rig_get(site, MAP));
+		expect_held(1);
+		put_map(hub, MAP, "", "good");
+		conclude();
+	}
+}
+
+static void test_a_denial_ends_with_the_policy_or_an_approval(void **state)
+{
+	(void)state;
+	start_policy("'configmaps'");
+	put_map(hub, MAP, "", "bad");
+	put_map(hub, MAPS "1", "", "bad");
+	serve();
+	ask(BERLIN, "pending approve " MAP);
+	serve();
+	assert_non_null(rig_get(site, MAP));
+	part();
+	restart_site();
+	reconnect();
+	expect_held(1);
+	rig_delete(hub, POLICY);
+	sweep();
+	conclude();
+}
+
+static void test_a_verdict_is_only_for_the_version_that_was_tried(void **state)
+{
+	(void)state;
+	start_policy("'configmaps'");
+	put_map(hub, MAP, "", "good");
+	settle();
+	put_map(hub, MAP, "", "bad");
+	rig_settle(&rig);
+	serve();
+	assert_null(rig_get(site, MAP));
+	expect_held(1);
+	end();
+}
+
+static void test_a_write_of_the_site_does_not_apply_a_denied_change(void **state)
+{
+	(void)state;
+	start_policy("'pods'");
+	put_pod(site, "1", "", CONTAINER, "");
+	serve();
+	put_pod(hub, "1", ",'labels':{'a':'bad'}", CONTAINER, "");
+	serve();
+	put_pod(site, "1", "", CONTAINER, "'phase':'Running'");
+	sweep();
+	assert_false(shows(site, POD, "bad"));
+	assert_true(shows(hub, POD, "Running"));
+	expect_held(1);
+	end();
+}
+
+static void test_the_trial_follows_the_other_gates(void **state)
+{
+	static const char *const gates[] = {
+		"{on-reconnect: hold}", "{on-reconnect: hold-if, hold-if: {changes-more-than: 9}}"};
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		transfer = BY_WINDOW;
+		start_apart(gates[i], "'configmaps'");
+		put_map(hub, MAP, "", "bad");
+		put_map(hub, MAPS "1", "", "good");
+		reconnect();
+		assert_true(i || !policy.requests);
+		ask(BERLIN, "pending approve --all");
+		serve();
+		assert_null(rig_get(site, MAP));
+		assert_non_null(rig_get(site, MAPS "1"));
+		expect_reason("no bad things");
+		end();
+	}
+}
+
+static void test_a_dependent_change_waits_for_the_trial(void **state)
+{
+	(void)state;
+	start_policy("'configmaps'");
+	put_map(hub, MAP, "", "bad");
+	put(SECRET, ",\"ownerReferences\":[{\"name\":\"map\",\"uid\":\"1\"}]");
+	serve();
+	assert_null(rig_get(site, SECRET));
+	expect_held(2);
+	put_map(hub, MAP, "", "good");
+	conclude();
+}
+
+static void test_a_failure_is_pending_and_is_tried_again(void **state)
+{
+	static const char *const causes[] = {"port 1234 refuses", "port 987 refuses"};
+
+	(void)state;
+	start_policy("'configmaps'");
+	put_map(hub, MAP, "", "good");
+	for (size_t i = 0; i < 2; i++) {
+		policy.message = causes[i];
+		sweep();
+	}
+	expect_reason("does not answer: port 1234 refuses");
+	assert_int_equal(site->notices[NOTICE_HELD], 1);
+	api.state = API_ABSENT;
+	sweep();
+	expect_held(1);
+	api.state = API_READY;
+	policy.message = NULL;
+	sweep();
+	conclude();
+}
+
+static void test_a_slow_webhook_does_not_stop_the_other_changes(void **state)
+{
+	(void)state;
+	start_policy("'configmaps'");
+	put_webhook(site, POLICY "-pods", "'pods'", "");
+	for (unsigned i = 0; i < 100; i++)
+		put_map(hub, numbered(MAPS, i), "", "good");
+	put_pod(hub, "1", "", CONTAINER, "");
+	settle();
+	policy.takes_ms = TRIALS_SLOW_MS;
+	assert_true(answer_request());
+	policy.takes_ms = 0;
+	rig_settle(&rig);
+	assert_non_null(strstr(api.path, "/pods"));
+	expect_reason("answer slowly");
+	sweep();
+	conclude();
+}
+
+static void test_selectors_and_rules_decide_what_is_tried(void **state)
+{
+	static const struct {
+		const char *resources, *more;
+		bool is_tried;
+	} cases[] = {
+		{"'*/*'", "", true},
+		{"'configmaps/*'", "", true},
+		{"'configmaps/status','secrets'", "", false},
+		{"'*'", ",'objectSelector':{'matchLabels':{'a':'b'}}", true},
+		{"'*'", ",'objectSelector':{'matchLabels':{'a':'c'}}", false},
+		{"'*'", ",'namespaceSelector':{}", true},
+		{"'*'", ",'namespaceSelector':{'matchLabels':{'a':'b'}}", false},
+	};
+
+	(void)state;
+	start_policy(NULL);
+	for (unsigned i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+		put_webhook(site, POLICY, cases[i].resources, cases[i].more);
+		put_map(hub, numbered(MAPS, i), LABEL, "bad");
+		serve();
+		assert_int_equal(!rig_get(site, numbered(MAPS, i)), cases[i].is_tried);
+		rig_delete(hub, numbered(MAPS, i));
+	}
+	conclude();
+}
+
+static void test_exempt_objects_are_not_tried(void **state)
+{
+	static const char *const keys[] = {
+		POLICY "-2",
+		"/registry/" RECEIPT_KEYS "shop",
+		"/registry/namespaces/" RECEIPT_NAMESPACE,
+		"/registry/daemonsets/shop/" HOLDER_PREFIX "1",
+		"/registry/" UPGRADE_KEY,
+		"/registry/" UPGRADE_VALUES_KEY,
+	};
+
+	(void)state;
+	start_policy("'*'");
+	api.state = API_EXPECTED;
+	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
+		put(keys[i], "");
+		settle();
+		assert_non_null(rig_get(site, keys[i]));
+	}
+	rig_put(hub, SECRET, "not an object");
+	put_map(hub, "/registry/configmaps/kedge-upgrade/site-2", "", "bad");
+	serve();
+	assert_non_null(rig_get(site, SECRET));
+	assert_null(rig_get(site, "/registry/configmaps/kedge-upgrade/site-2"));
+	end();
+}
+
+static void test_a_name_is_escaped(void **state)
+{
+	(void)state;
+	start_policy("'*'");
+	put_map(site, MAP " ?x", "", "good");
+	serve();
+	put_map(hub, MAP " ?x", "", "bad");
+	serve();
+	assert_non_null(strstr(api.path, "/map%20%3Fx?dryRun"));
+	expect_held(1);
+	end();
+}
+
+static void test_a_deletion_carries_no_denied_change_along(void **state)
+{
+	(void)state;
+	start_policy("'*'");
+	put_map(site, MAP, "", "bad");
+	put_map(site, MAPS "1", "", "good");
+	serve();
+	put_map(hub, MAP, DELETING, "bad");
+	put_map(hub, MAPS "1", DELETING, "bad");
+	put_pod(hub, "1", DELETING, "'containers':[{'name':'bad'}]", "");
+	serve();
+	assert_true(shows(site, MAP, "deletionTimestamp"));
+	assert_true(shows(site, POD, "deletionTimestamp"));
+	assert_true(shows(site, MAPS "1", "good"));
+	rig_delete(hub, MAPS "1");
+	conclude();
+}
+
+static void test_a_pod_that_admission_would_change_is_held(void **state)
+{
+	(void)state;
+	start_policy("'pods'");
+	put_pod(hub, "1", ",'labels':{'inject':''}", CONTAINER, "");
+	serve();
+	expect_reason("correct the field spec.hostPID");
+	put_pod(hub, "1", "", CONTAINER, "");
+	serve();
+	put_pod(hub, "2", ",'labels':{'inject':''}", CONTAINER, "");
+	settle();
+	policy = (struct policy_server){
+		.status = 409, .message = "exists", .reason = "AlreadyExists"};
+	assert_true(answer_request());
+	assert_non_null(strstr(api.body, "generateName"));
+	policy.message = NULL;
+	serve();
+	expect_reason("spec.hostPID");
+	end();
+}
+
+static void test_without_a_credential_only_pods_are_held(void **state)
+{
+	(void)state;
+	start_policy("'*'");
+	api.state = API_ABSENT;
+	put_map(hub, MAP, "", "bad");
+	put_pod(hub, "1", "", CONTAINER, "");
+	serve();
+	assert_non_null(rig_get(site, MAP));
+	expect_reason("needs approval, because kedge cannot try it. the site has no credential");
+	ask(BERLIN, "pending approve --all");
+	conclude();
+}
+
+static void test_a_debugger_needs_pod_access(void **state)
+{
+	(void)state;
+	start_policy(NULL);
+	put_pod(site, "1", "", CONTAINER, "");
+	serve();
+	put_pod(hub, "1", "", DEBUGGER, "");
+	sweep();
+	expect_reason("pod-access: all");
+	assert_false(shows(site, POD, "debug"));
+	put_webhook(site, POLICY, "'pods/ephemeralcontainers'", "");
+	policy.allows_debugging = true;
+	sweep();
+	assert_int_equal(policy.requests, 2);
+	assert_non_null(strstr(api.path, "/web/ephemeralcontainers?dryRun"));
+	conclude();
+}
+
+static void test_an_eviction_from_an_outage_is_repeated_at_the_site(void **state)
+{
+	static const char evicted[] = "'conditions':[{'reason':'EvictionByEvictionAPI'}]";
+
+	(void)state;
+	transfer = BY_WINDOW;
+	start_apart("{}", NULL);
+	put_pod(site, "1", "", CONTAINER, "");
+	put_at(site, "/registry/poddisruptionbudgets/shop/web", "PodDisruptionBudget", "", "");
+	reconnect();
+	part();
+	put_pod(site, "1", "", CONTAINER, "'phase':'Running'");
+	put_pod(hub, "1", TIMESTAMP ",'deletionGracePeriodSeconds':30", CONTAINER, evicted);
+	policy = (struct policy_server){.status = 429, .message = "Cannot evict pod"};
+	reconnect();
+	assert_string_equal(api.path, "/api/v1/namespaces/shop/pods/web/eviction");
+	expect_reason("eviction: kedge tries again");
+	assert_true(is_intact(site, POD));
+	policy.message = NULL;
+	sweep();
+	assert_false(is_intact(site, POD));
+	conclude();
+}
+
+static void put_workload(const char *key, const char *app)
+{
+	char spec[128];
+
+	snprintf(spec, sizeof(spec), "'spec':{'template':{'metadata':{'labels':{'app':'%s'}}}}",
+		 app);
+	store(hub, key, "'kind':'Deployment','apiVersion':'apps/v1'", "1", "", spec);
+}
+
+static void test_the_hub_can_repair_a_broken_webhook(void **state)
+{
+	(void)state;
+	start_policy("'*'");
+	policy = (struct policy_server){.status = 500, .message = BROKEN};
+	put_workload("/registry/deployments/shop/judge", "judge");
+	put_workload("/registry/deployments/shop/web", "web");
+	store(hub, "/registry/services/specs/shop/judge", "'kind':'Service','apiVersion':'v1'", "1",
+	      "", "'spec':{'selector':{'app':'judge'}}");
+	serve();
+	sweep();
+	assert_non_null(rig_get(site, "/registry/deployments/shop/judge"));
+	expect_reason("deployments/shop/web");
+	expect_held(1);
+	policy.message = NULL;
+	sweep();
+	conclude();
+}
+
+static void test_a_new_webhook_does_not_overtake_what_it_needs(void **state)
+{
+	(void)state;
+	start_policy("'configmaps'");
+	put_map(hub, MAP, "", "good");
+	put_webhook(hub, POLICY "-chart", "'*'", "");
+	settle();
+	assert_true(api.is_called);
+	assert_null(rig_get(site, POLICY "-chart"));
+	conclude();
+}
+
+static void test_a_pod_waits_for_the_webhook_that_arrives_with_it(void **state)
+{
+	(void)state;
+	for (transfer = BY_WINDOW; transfer <= BY_MANY_COMMITS; transfer++) {
+		start_apart("{}", NULL);
+		site->config.reveal_keys = transfer == BY_MANY_COMMITS;
+		restart_site();
+		put_webhook(hub, POLICY, "'pods'", "");
+		put_pod(hub, "1", "", "'containers':[{'name':'bad'}]", "");
+		deliver();
+		reconnect();
+		assert_null(rig_get(site, POD));
+		expect_reason("no bad things");
+		end();
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_an_accepted_change_needs_no_operator),
+		cmocka_unit_test(test_a_denied_change_is_pending_until_it_is_corrected),
+		cmocka_unit_test(test_a_denial_ends_with_the_policy_or_an_approval),
+		cmocka_unit_test(test_a_verdict_is_only_for_the_version_that_was_tried),
+		cmocka_unit_test(test_a_write_of_the_site_does_not_apply_a_denied_change),
+		cmocka_unit_test(test_the_trial_follows_the_other_gates),
+		cmocka_unit_test(test_a_dependent_change_waits_for_the_trial),
+		cmocka_unit_test(test_a_failure_is_pending_and_is_tried_again),
+		cmocka_unit_test(test_a_slow_webhook_does_not_stop_the_other_changes),
+		cmocka_unit_test(test_selectors_and_rules_decide_what_is_tried),
+		cmocka_unit_test(test_exempt_objects_are_not_tried),
+		cmocka_unit_test(test_a_name_is_escaped),
+		cmocka_unit_test(test_a_deletion_carries_no_denied_change_along),
+		cmocka_unit_test(test_a_pod_that_admission_would_change_is_held),
+		cmocka_unit_test(test_without_a_credential_only_pods_are_held),
+		cmocka_unit_test(test_a_debugger_needs_pod_access),
+		cmocka_unit_test(test_an_eviction_from_an_outage_is_repeated_at_the_site),
+		cmocka_unit_test(test_the_hub_can_repair_a_broken_webhook),
+		cmocka_unit_test(test_a_new_webhook_does_not_overtake_what_it_needs),
+		cmocka_unit_test(test_a_pod_waits_for_the_webhook_that_arrives_with_it),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
