@@ -227,6 +227,25 @@ static void test_a_denial_ends_with_the_policy_or_an_approval(void **state)
 	conclude();
 }
 
+static void test_a_denial_outlasts_an_outage_of_the_webhook(void **state)
+{
+	(void)state;
+	start_policy("'configmaps'");
+	put_map(hub, MAP, "", "bad");
+	serve();
+	policy = (struct policy_server){.status = 500, .message = BROKEN};
+	sweep();
+	assert_true(policy.requests);
+	put_webhook(hub, POLICY, "'configmaps'", ",'failurePolicy':'Ignore'");
+	policy.status = 201;
+	rig_settle(&rig);
+	sweep();
+	expect_reason("no bad things");
+	put_webhook(hub, POLICY, "'pods'", ",'failurePolicy':'Ignore'");
+	sweep();
+	conclude();
+}
+
 static void test_a_verdict_is_only_for_the_version_that_was_tried(void **state)
 {
 	(void)state;
@@ -552,12 +571,47 @@ static void test_a_pod_waits_for_the_webhook_that_arrives_with_it(void **state)
 	}
 }
 
+static void test_the_objects_of_a_restored_site_return_without_a_trial(void **state)
+{
+	char backup[sizeof(site->dir) + 8];
+
+	(void)state;
+	start_policy("'*'");
+	snprintf(backup, sizeof(backup), "%s.backup", site->dir);
+	for (int is_restore = 0; is_restore < 2; is_restore++) {
+		part();
+		inspect_free(inspects[BERLIN]);
+		rig_stop(site);
+		if (is_restore)
+			rig_remove_folder(site->dir);
+		rig_copy_folder(is_restore ? backup : site->dir, is_restore ? site->dir : backup);
+		rig_start(site);
+		begin_inspect(BERLIN);
+		reconnect();
+		if (is_restore)
+			break;
+		put_map(hub, MAP, LABEL, "good");
+		serve();
+		put_map(site, MAP, LABEL, "bad");
+		put_map(site, MAPS "1", "", "bad");
+		put_map(hub, MAPS "2", "", "bad");
+		serve();
+	}
+	rig_remove_folder(backup);
+	assert_non_null(rig_get(site, MAP));
+	assert_non_null(rig_get(site, MAPS "1"));
+	assert_null(rig_get(site, MAPS "2"));
+	expect_held(1);
+	end();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_an_accepted_change_needs_no_operator),
 		cmocka_unit_test(test_a_denied_change_is_pending_until_it_is_corrected),
 		cmocka_unit_test(test_a_denial_ends_with_the_policy_or_an_approval),
+		cmocka_unit_test(test_a_denial_outlasts_an_outage_of_the_webhook),
 		cmocka_unit_test(test_a_verdict_is_only_for_the_version_that_was_tried),
 		cmocka_unit_test(test_a_write_of_the_site_does_not_apply_a_denied_change),
 		cmocka_unit_test(test_the_trial_follows_the_other_gates),
@@ -575,6 +629,7 @@ int main(void)
 		cmocka_unit_test(test_the_hub_can_repair_a_broken_webhook),
 		cmocka_unit_test(test_a_new_webhook_does_not_overtake_what_it_needs),
 		cmocka_unit_test(test_a_pod_waits_for_the_webhook_that_arrives_with_it),
+		cmocka_unit_test(test_the_objects_of_a_restored_site_return_without_a_trial),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

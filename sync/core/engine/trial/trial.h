@@ -37,8 +37,8 @@ enum err trial_plan(struct engine *engine, struct arena *arena, struct trial *tr
 /* If the status is 0, the body is the cause.  Returns false if memory runs out. */
 bool trial_take_answer(struct trial *trial, unsigned status, struct bytes body,
 		       struct arena *arena);
-/* Discards the verdict if the hub has sent another version meanwhile.  It also passes a change that
- * may repair the webhook on which the trial has failed. */
+/* Discards the verdict if the hub has sent another version meanwhile, or if it is a failure after a
+ * denial.  It also passes a change that may repair the webhook on which the trial has failed. */
 enum err trial_confirm(struct engine *engine, struct trial *trial);
 /* Whether the verdict changes a held record that has this reason. */
 bool trial_is_news(const struct trial *trial, struct bytes why);

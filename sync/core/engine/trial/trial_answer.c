@@ -3,6 +3,7 @@
 #include "shim/base/slice.h"
 #include "shim/base/utf8.h"
 #include "sync/core/engine/trial/trial.h"
+#include "sync/core/engine/trial/trial_hold.h"
 #include "sync/core/object/object_json.h"
 
 #include <assert.h>
@@ -10,8 +11,6 @@
 
 #define ANSWER_BYTES_SHOWN 1024
 
-/* A webhook chooses the status and the reason of its denial, but not the start of the message. */
-#define DENIAL_START "admission webhook \""
 #define POLICY_DENIAL "is forbidden: ValidatingAdmissionPolicy '"
 #define UNREACHABLE_START "Internal error occurred: failed calling webhook \""
 
@@ -77,7 +76,7 @@ static bool take_refusal(struct trial *trial, unsigned status, const json_t *ans
 	const struct bytes text = message[0] ? bytes_of_string(message) : body;
 	struct bytes rest = text;
 
-	if (slice_skip(&rest, DENIAL_START) || strstr(message, POLICY_DENIAL))
+	if (slice_skip(&rest, TRIAL_DENIAL) || strstr(message, POLICY_DENIAL))
 		return conclude(trial, TRIAL_REFUSED, "", text, arena);
 	if (status == HTTP_STATUS_CONFLICT && trial->requests.name_is_taken && !trial->answered &&
 	    object_json_is(answer, "reason", "AlreadyExists"))

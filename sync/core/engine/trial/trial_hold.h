@@ -12,11 +12,13 @@
 
 #include "shim/base/slice.h"
 
-/* Held records store these four texts and are recognized by them, so they must never change. */
+/* Held records store these texts and are recognized by them, so they must never change. */
 #define TRIAL_MARK "admission: "
 #define TRIAL_EVICTION_MARK "eviction: "
 #define TRIAL_UNTRIED "not tried yet"
 #define TRIAL_NO_CREDENTIAL "the Pod needs approval, because kedge cannot try it. "
+/* An API server begins a webhook's denial like this.  The webhook chooses the rest of the answer. */
+#define TRIAL_DENIAL "admission webhook \""
 
 /* Returns false unless the reason is that of a trial. */
 static inline bool trial_skip_mark(struct bytes *why)
@@ -37,6 +39,13 @@ static inline bool trial_is_eviction(struct bytes why)
 static inline bool trial_is_untried(struct bytes why)
 {
 	return trial_skip_mark(&why) && slice_is(why, TRIAL_UNTRIED);
+}
+
+/* Returns the name of the webhook that has denied the change, which is empty if none has. */
+static inline struct bytes trial_denier(struct bytes why)
+{
+	return trial_skip_mark(&why) && slice_skip(&why, TRIAL_DENIAL) ? slice_until(why, '"')
+								       : bytes_of(NULL, 0);
 }
 
 /* Whether an approval would overrule the site's API server or its settings. */

@@ -166,6 +166,12 @@ static enum err plan_change(struct trial_planning *planning, struct arena *arena
 		trial->why = WHY_DEBUGGER;
 		return e;
 	}
+	/* The next restart of such a webhook would let everything pass that it has ever denied. */
+	if (webhooks_fails_open(&planning->engine->trials.webhooks, trial->coverage,
+				trial_denier(planning->held.why))) {
+		trial->verdict = TRIAL_NOTHING;
+		return e;
+	}
 	if (e || trial->is_eviction || trial->coverage)
 		return e ? e : plan_requests(planning, arena, trial);
 	return find_digest(planning, &trial->digest);
@@ -230,6 +236,8 @@ enum err trial_confirm(struct engine *engine, struct trial *trial)
 		e = serves_webhook(&planning, trial->unreachable, &serves);
 	if (serves)
 		trial->verdict = TRIAL_PASSED;
+	if (trial_denier(planning.held.why).size && (serves || trial->verdict == TRIAL_FAILED))
+		trial->verdict = TRIAL_NOTHING;
 	if (!e && planning.is_open)
 		e = find_digest(&planning, &digest);
 	if (digest != trial->digest && (trial->digest || trial->verdict == TRIAL_PASSED))

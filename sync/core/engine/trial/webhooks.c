@@ -167,6 +167,18 @@ uint64_t webhooks_covering(const struct webhooks *webhooks, const struct webhook
 	return covering;
 }
 
+bool webhooks_fails_open(const struct webhooks *webhooks, uint64_t covering, struct bytes name)
+{
+	for (size_t i = 0; i < json_array_size(webhooks->validating.webhooks); i++) {
+		const json_t *webhook = json_array_get(webhooks->validating.webhooks, i);
+
+		if ((covering >> i % 64 & 1) && slice_is(name, object_json_text(webhook, "name")) &&
+		    object_json_is(webhook, "failurePolicy", "Ignore"))
+			return true;
+	}
+	return false;
+}
+
 static const json_t *find_service(const json_t *webhooks, struct bytes name)
 {
 	for (size_t i = 0; i < json_array_size(webhooks); i++)

@@ -42,6 +42,8 @@ void webhooks_fini(struct webhooks *webhooks);
 
 /* Returns a bit for each validating webhook that covers the subject.  Webhooks can share a bit. */
 uint64_t webhooks_covering(const struct webhooks *webhooks, const struct webhook_subject *subject);
+/* Whether a webhook with this name has a bit in `covering`, and the failure policy Ignore. */
+bool webhooks_fails_open(const struct webhooks *webhooks, uint64_t covering, struct bytes name);
 /* Returns clientConfig.service of the webhook with this name, or NULL. */
 const json_t *webhooks_find_service(const struct webhooks *webhooks, struct bytes name);
 
