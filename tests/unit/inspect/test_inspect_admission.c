@@ -68,6 +68,7 @@ static void serve(void)
 
 static void sweep(void)
 {
+	serve();
 	rig.now_ms += TRIALS_PAUSE_MS_MAX;
 	serve();
 }
@@ -238,7 +239,6 @@ static void test_a_denial_outlasts_an_outage_of_the_webhook(void **state)
 	assert_true(policy.requests);
 	put_webhook(hub, POLICY, "'configmaps'", ",'failurePolicy':'Ignore'");
 	policy.status = 201;
-	rig_settle(&rig);
 	sweep();
 	expect_reason("no bad things");
 	put_webhook(hub, POLICY, "'pods'", ",'failurePolicy':'Ignore'");
