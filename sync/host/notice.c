@@ -47,6 +47,7 @@ static const char *const texts[NOTICE_KINDS] = {
 		"sync: the conflict journal is full; dropped values of its largest keys",
 	[NOTICE_DELETED_DROPPED] = "sync: dropping deleted objects early, for lack of space",
 	[NOTICE_MISMATCH] = "sync: a key differs at the peer because a database is damaged",
+	[NOTICE_ADMITTED] = "sync: a pending change has passed the site's admission",
 	[NOTICE_COMBINED] = "sync: combined the concurrent changes of the site and its twin",
 };
 
@@ -60,6 +61,7 @@ static enum log_level level_of(enum notice_kind kind)
 		return LOG_DEBUG;
 	case NOTICE_PEER_READY:
 	case NOTICE_COMBINED:
+	case NOTICE_ADMITTED:
 	case NOTICE_SESSION_DONE:
 	case NOTICE_SESSION_BROKEN:
 	case NOTICE_BARRIER:

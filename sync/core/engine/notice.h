@@ -43,6 +43,7 @@ enum notice_kind {
 	NOTICE_OWNERS_BACK,	/* The controller manager has to restart (recovery.h). */
 	NOTICE_MISMATCH,	/* This server's data or the peer's is damaged (mismatch.h). */
 	NOTICE_COMBINED,	/* The site has combined its change with the twin's (combiner.h). */
+	NOTICE_ADMITTED,	/* A pending change has passed its trial (trials.h). */
 	NOTICE_KINDS
 };
 

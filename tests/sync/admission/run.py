@@ -48,6 +48,7 @@ def expect_pending(case, key, text):
 def expect_settled(case):
     case.synchronize()
     case.expect("nothing is pending", lambda _: reasons(case), {}, [case.site])
+    case.expect("no conflict or lost edit is left", lambda user: user.conflicts("open") + user.lost_edits(), [])
 
 
 def expect_ready(case, name, count=1):
@@ -70,7 +71,7 @@ def application(case, webhook):
         "group": "example.com", "scope": "Namespaced", "names": {"kind": "Plan", "plural": "plans"}, "versions": [{
             "name": "v1", "served": True, "storage": True,
             "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]})
-    service = manifest("Service", "v1", "web", spec={"type": "NodePort", "ports": [{"port": 80, "nodePort": 30080}]})
+    service = manifest("Service", "v1", "web", spec={"type": "NodePort", "ports": [{"port": 80, "nodePort": 30020}]})
     objects = {
         "deployments": deployment("web", "web"), "services": service, "plans": manifest("Plan", "example.com/v1", "a"),
         "secrets": manifest("Secret", "v1", "web", data={"key": "AAE="}),
@@ -120,7 +121,7 @@ def pods(case, webhook):
 
 
 def debugger(case, _):
-    case.site.create("pods", "web", spec=pod_spec("web"))
+    case.site.create("pods", "web", spec=pod_spec("web") | {"serviceAccountName": "default"})
     case.expect("the Pod runs", lambda user: (user.get("pods", "web") or {}).get("status", {}).get("phase"), "Running")
     case.twin.kubectl("debug web --image shell --profile general")
     expect_pending(case, "pods/debugger/web", "pod-access: all")
@@ -202,7 +203,7 @@ class Fleet(Program):
 
 def placement(case, webhook):
     """The policy also covers kedge's own namespace, where it must not see the receipt."""
-    add_webhook(case, webhook, namespaceSelector={})
+    add_webhook(Case(case.cluster, "default", "site"), webhook, namespaceSelector={})
     fleet = Fleet(case.cluster.machines, "fleet")
     fleet.start(case.twin.server)
     fleet.apply(case.name, manifest("Namespace", "v1", case.name), deployment("web", "web"),
@@ -211,7 +212,7 @@ def placement(case, webhook):
     expect_ready(case, "web")
     fleet.expect(case.name, '"phase": "Complete"')
     fleet.apply(case.name, deployment("web", "forbidden"))
-    fleet.expect(case.name, json.dumps("deployments/placement/web: " + DENIED.format(case.name))[1:-1])
+    fleet.expect(case.name, json.dumps("deployments/placement/web: " + DENIED.format("default"))[1:-1])
     fleet.apply(case.name, deployment("web", "web:2", 2))
     expect_ready(case, "web", 2)
     fleet.expect(case.name, '"phase": "Complete"')

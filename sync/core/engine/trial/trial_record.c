@@ -4,26 +4,22 @@
 #include "sync/core/engine/trial/trial.h"
 #include "sync/core/engine/trial/trial_hold.h"
 
-#include <ctype.h>
-
-static struct bytes skip_digits(struct bytes text)
+static bool has_digit(struct bytes word)
 {
-	while (text.size && isdigit(text.data[0]))
-		text = bytes_of(text.data + 1, text.size - 1);
-	return text;
+	return slice_find_any(word, "0123456789") < word.size;
 }
 
-/* Errors contain ports and times.  Storing each would write to the disk and the link for ever. */
+/* Errors contain ports, times and UIDs.  Storing each would write to the disk and the link for
+ * ever, so words with digits are not compared. */
 static bool is_same_cause(struct bytes one, struct bytes other)
 {
-	for (;;) {
-		one = skip_digits(one);
-		other = skip_digits(other);
-		if (!one.size || !other.size || one.data[0] != other.data[0])
-			return !one.size && !other.size;
-		one = bytes_of(one.data + 1, one.size - 1);
-		other = bytes_of(other.data + 1, other.size - 1);
+	while (one.size && other.size) {
+		struct bytes first = slice_cut(&one, ' '), second = slice_cut(&other, ' ');
+
+		if (!bytes_equal(first, second) && !(has_digit(first) && has_digit(second)))
+			return false;
 	}
+	return !one.size && !other.size;
 }
 
 static enum err replace_reason(struct job *job, struct open_key *open, struct held_record *held,
@@ -57,7 +53,7 @@ enum err trial_record(struct job *job, struct open_key *open, const struct trial
 				      BYTES_LITERAL("the local apiserver cannot read the object"),
 				      ret_notice);
 	if (!trial_is_untried(held.why))
-		*ret_notice = BYTES_LITERAL("the pending change has passed the site's admission");
+		*ret_notice = BYTES_LITERAL("its cause is gone");
 	return e;
 }
 

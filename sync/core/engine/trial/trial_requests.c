@@ -63,6 +63,18 @@ static void drop_taken_ports(const struct trial_change *change)
 		json_object_del(spec, "healthCheckNodePort");
 }
 
+/* The twin's API server has derived these fields from the UID, which the dry run replaces. */
+static void drop_generated_selector(json_t *job)
+{
+	json_t *labels = object_json_at(job, "spec.template.metadata.labels");
+
+	if (json_is_true(object_json_at(job, "spec.manualSelector")))
+		return;
+	json_object_del(json_object_get(job, "spec"), "selector");
+	json_object_del(labels, "controller-uid");
+	json_object_del(labels, "batch.kubernetes.io/controller-uid");
+}
+
 /* The answer AlreadyExists does not show what admission has made of a Pod, so a second request
  * tries it under a generated name. */
 static bool add_creation(struct request_builder *builder, const struct trial_change *change)
@@ -72,6 +84,8 @@ static bool add_creation(struct request_builder *builder, const struct trial_cha
 	builder->requests->name_is_taken = change->replaces;
 	if (change->replaces && slice_is(change->key.resource, "services/specs"))
 		drop_taken_ports(change);
+	if (slice_is(change->key.resource, "jobs"))
+		drop_generated_selector(change->wanted);
 	if (!add(builder, "POST", builder->address.collection, DRY_RUN, change->wanted))
 		return false;
 	if (!change->replaces || !trial_change_is_of_pod(change))

@@ -36,7 +36,7 @@ struct trial_batch {
 	struct arena arena;
 	struct trial_queue *queue; /* The batch begins with its next item. */
 	struct trial trials[BATCH_TRIALS_MAX];
-	struct bytes notices[BATCH_TRIALS_MAX]; /* set by the writer; the new reason or "passed" */
+	struct bytes notices[BATCH_TRIALS_MAX]; /* set by the writer; see trial_record() */
 	size_t count;
 	size_t next; /* the trial that is under way */
 	bool has_pass;
@@ -212,7 +212,7 @@ static void tell(struct engine *engine, struct bytes key, struct bytes notice)
 
 	snprintf(text, sizeof(text), "%.*s", (int)utf8_fit(notice, sizeof(text) - 1),
 		 (const char *)notice.data);
-	engine_notice(engine, trial_is_reason(notice) ? NOTICE_HELD : NOTICE_DECIDED, NULL, key,
+	engine_notice(engine, trial_is_reason(notice) ? NOTICE_HELD : NOTICE_ADMITTED, NULL, key,
 		      text);
 }
 
