@@ -14,7 +14,9 @@
 
 /* Whether the list in the data directory is a copy of one in an etcd. */
 bool shared_list_is_copy(const char *data_dir);
-/* Waits until the etcd, or the other member of a pair, has the list.  Returns NULL or a warning. */
+/* Waits until the etcd has the list.  Returns true at once if the hub has no etcd. */
+bool shared_list_reaches_etcd(const char *data_dir);
+/* Waits until the other member of a pair has the list.  Returns NULL or a warning. */
 const char *shared_list_wait(const char *data_dir, bool is_paired);
 
 #endif

@@ -4,6 +4,7 @@
 #include "deploy/machine/system/bounded.h"
 #include "shim/app/runtime/control.h"
 #include "shim/app/runtime/control_address.h"
+#include "shim/base/plain.h"
 
 #include <unistd.h>
 
@@ -56,4 +57,27 @@ json_t *server_status_address_states(const json_t *status)
 					state);
 	}
 	return states;
+}
+
+void server_status_warn_if_no_hub(const struct location *location)
+{
+	json_t *status = server_status_read(location);
+
+	if (!status)
+		plain_line(
+			stderr,
+			"kedge: note: no server answers in %s. The token works once a server with "
+			"sync-listen runs there.",
+			location->data_dir);
+	else if (json_object_get(status, "site"))
+		plain_line(stderr,
+			   "kedge: warning: this server is a site, not a hub, so the token does "
+			   "not work. Run the command on the hub.");
+	else if (!json_object_get(status, "sync-listen"))
+		plain_line(
+			stderr,
+			"kedge: warning: this server is not a hub, so the token does not work "
+			"yet. Set `sync-listen: 0.0.0.0:2390` in its configuration, with the port "
+			"that sites connect to, and restart it.");
+	json_decref(status);
 }

@@ -13,5 +13,7 @@ json_t *server_status_read(const struct location *location);
 json_t *server_status_address_states(const json_t *status);
 /* Whether a server accepts connections on the control socket. */
 bool server_status_is_listening(const struct location *location);
+/* Prints a warning if a token that was created here does not work yet. */
+void server_status_warn_if_no_hub(const struct location *location);
 
 #endif
