@@ -8,9 +8,12 @@
 #include "sync/enrol/recovery.h"
 #include "sync/enrol/text.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
+#define EPOCH_TEXT_BYTES 48 /* "EPOCH VERSION" */
 #define TRIES_MAX 8 /* while other hubs keep changing the list first */
 /* The revision of an agreement from before a restore.  No shared list counts as its successor. */
 #define REVISION_LOST INT64_MAX
@@ -93,7 +96,7 @@ enum err enrol_hub_memory(struct enrol_hub *hub, struct enrol_memory *ret_memory
 			  char problem[ENROL_PROBLEM_BYTES])
 {
 	struct buffer file = BUFFER_INIT(ENROL_FILE_BYTES_MAX);
-	char number[24] = "";
+	char numbers[EPOCH_TEXT_BYTES] = "", *rest;
 	bool found;
 	enum err e;
 
@@ -102,8 +105,9 @@ enum err enrol_hub_memory(struct enrol_hub *hub, struct enrol_memory *ret_memory
 	if (!e)
 		e = file_read(hub->folder, EPOCH_FILE, &file, &found, problem);
 	/* A malformed file counts as no epoch. */
-	(void)take_text(buffer_bytes(&file), number, sizeof(number));
-	ret_memory->epoch = strtoll(number, NULL, 10);
+	(void)take_text(buffer_bytes(&file), numbers, sizeof(numbers));
+	ret_memory->epoch = strtoll(numbers, &rest, 10);
+	ret_memory->version = strtoll(rest, NULL, 10);
 	ret_memory->revision = hub->agreed.revision == REVISION_LOST ? 0 : hub->agreed.revision;
 	pthread_mutex_unlock(&hub->change);
 	buffer_fini(&file);
@@ -137,6 +141,20 @@ enum err enrol_hub_enter_epoch(struct enrol_hub *hub, int64_t epoch, bool was_re
 		e = file_replace(hub->folder, EPOCH_FILE, bytes_of_string(text), problem);
 	pthread_mutex_unlock(&hub->change);
 	return e;
+}
+
+/* The text never gets shorter, so one write replaces it. */
+void enrol_hub_advance_epoch(struct enrol_hub *hub, int64_t epoch, int64_t version)
+{
+	char path[PATH_BYTES], text[EPOCH_TEXT_BYTES];
+	int size =
+		snprintf(text, sizeof(text), "%lld %lld\n", (long long)epoch, (long long)version);
+	int fd = open(path_join(hub->folder, EPOCH_FILE, path), O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
+
+	if (fd < 0)
+		return;
+	(void)!write(fd, text, (size_t)size);
+	close(fd);
 }
 
 /* --- merging the shared list into the local list ---------------------------------------------- */

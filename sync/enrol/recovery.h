@@ -22,6 +22,7 @@
 /* What a hub remembers of the list that it shares with others. */
 struct enrol_memory {
 	int64_t epoch;	  /* 0: none */
+	int64_t version;  /* how far that epoch had advanced; 0: unknown */
 	int64_t revision; /* of the list as this hub saw it last; 0: it saw none */
 };
 
@@ -30,6 +31,9 @@ enum err enrol_hub_memory(struct enrol_hub *hub, struct enrol_memory *ret_memory
 /* Stores the epoch.  was_restored: the shared list may lack what this hub has agreed on. */
 enum err enrol_hub_enter_epoch(struct enrol_hub *hub, int64_t epoch, bool was_restored,
 			       char problem[ENROL_PROBLEM_BYTES]);
+/* Stores a higher version of the stored epoch.  It does not wait for the disk and reports no error,
+ * because a hub that remembers a lower version only misses the restore of a very recent backup. */
+void enrol_hub_advance_epoch(struct enrol_hub *hub, int64_t epoch, int64_t version);
 
 /* --- certificates ----------------------------------------------------------------------------- */
 

@@ -3,7 +3,9 @@
 
 #include "shim/base/plural.h"
 #include "shim/output/problems.h"
-#include "sync/fleet/records/rollout.h"
+#include "sync/fleet/restore_hold.h"
+#include "sync/fleet/workspace.h"
+#include "sync/hub/etcd/hub_membership.h"
 #include "sync/hub/hub.h"
 
 #include <stdio.h>
@@ -12,43 +14,21 @@
 
 /* --- fleet delivery --------------------------------------------------------------------------- */
 
-enum err restored_hold_rollout(struct bytes record, struct buffer *ret_record)
+static void count_held(struct sync_hub *hub)
 {
-	struct rollout rollout;
+	struct range_result results[HOLD_RANGES];
 	struct workspace work;
-	bool is_done;
+	enum err e = ERR_OK;
 
-	rollout_read(record, &rollout);
-	if (!rollout.current[0])
-		return ERR_OK;
-	rollout_hold(&rollout);
 	workspace_init(&work);
-	is_done = buffer_append(ret_record, rollout_write(&work, &rollout)) && !work.failed;
-	workspace_fini(&work);
-	return is_done ? ERR_OK : fault(ERR_NOMEM, "a rollout record");
-}
-
-/* A record outlives its Placement, and `kedge fleet recover` then does not release it. */
-static enum err count_held(struct store_reader *reader, struct workspace *work, int64_t *ret_count)
-{
-	const struct range_op all = {.key = BYTES_LITERAL(FLEET_ROLLOUTS),
-				     .end = BYTES_LITERAL(FLEET_ROLLOUTS "\xff")};
-	struct range_result records, placement;
-	enum err e = store_range(reader, &all, &work->arena, &records);
-
-	*ret_count = 0;
-	for (size_t i = 0; !e && i < records.kv_count; i++) {
-		struct range_op one = {.key = records.kvs[i].key, .keys_only = true};
-		struct rollout rollout;
-
-		rollout_read(records.kvs[i].value, &rollout);
-		slice_skip(&one.key, FLEET_ROLLOUTS);
-		one.key =
-			WORKSPACE_JOIN(work, BYTES_LITERAL(FLEET_OBJECTS PLACEMENT_KEYS), one.key);
-		e = store_range(reader, &one, &work->arena, &placement);
-		*ret_count += !e && rollout.lineage.held && placement.kv_count;
+	for (size_t i = 0; !e && i < HOLD_RANGES; i++)
+		e = store_range(hub->daemon->reader, &restore_hold_ranges[i], &work.arena,
+				&results[i]);
+	if (!e) {
+		hub->restored.held_placements = restore_hold_count(results);
+		hub->restored.is_released = !hub->restored.held_placements;
 	}
-	return e;
+	workspace_fini(&work);
 }
 
 /* --- sites that joined after the snapshot ----------------------------------------------------- */
@@ -85,8 +65,6 @@ void restored_note_refusal(struct sync_hub *hub, const char *name)
 void restored_tick(struct sync_hub *hub)
 {
 	struct restored_hub *restored = &hub->restored;
-	struct workspace work;
-	int64_t count;
 
 	for (size_t i = 0; i < UNKNOWN_SITES_MAX; i++) {
 		struct unknown_site *one = &restored->unknown[i];
@@ -95,14 +73,11 @@ void restored_tick(struct sync_hub *hub)
 		    (daemon_now_ms() > one->until_ms || !is_unknown(hub, one->name)))
 			*one = (struct unknown_site){0};
 	}
-	if (restored->is_released)
-		return;
-	workspace_init(&work);
-	if (!count_held(hub->daemon->reader, &work, &count)) {
-		restored->held_placements = count;
-		restored->is_released = !count;
-	}
-	workspace_fini(&work);
+	if (hub->etcd->membership)
+		restored->held_placements =
+			hub_membership_status(hub->etcd->membership).restore.held_placements;
+	else if (!restored->is_released)
+		count_held(hub);
 }
 
 void restored_add_problems(const struct sync_hub *hub, struct problems *problems)

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* restored.h - what a hub with its own database needs from an operator after a restore.
+/* restored.h - what a hub needs from an operator after a restore.
  *
- * Threads: the daemon's loop, except for restored_hold_rollout(), which is pure. */
+ * Threads: the daemon's loop. */
 #ifndef SYNC_HUB_RESTORED_H
 #define SYNC_HUB_RESTORED_H
 
-#include "shim/base/buffer.h"
 #include "sync/enrol/name.h"
 
 #define UNKNOWN_SITES_MAX 8 /* that are named at a time */
@@ -21,10 +20,6 @@ struct restored_hub {
 		int64_t until_ms; /* 0: the entry is free */
 	} unknown[UNKNOWN_SITES_MAX];
 };
-
-/* For `kedge snapshot restore`: appends the rollout record with the hold of `kedge fleet recover
- * --hold`, or nothing if it has no release. */
-enum err restored_hold_rollout(struct bytes record, struct buffer *ret_record);
 
 /* Notes that the hub has refused a certificate of its own CA. */
 void restored_note_refusal(struct sync_hub *hub, const char *name);

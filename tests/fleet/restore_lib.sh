@@ -53,7 +53,6 @@ restore_hub() {
 			tar -C "$work/hub/data" -xf "$work/hub-files.tar" || return
 	fi
 	fleet_hub_start
-	[ "${HUB:-}" != etcd ] || "$kedge" fleet recover --hold || return
 	fleet_serve_start
 }
 

@@ -15,7 +15,7 @@
 #include "shim/snapshot/restore.h"
 #include "shim/store/files/data_files.h"
 #include "sync/fleet/layout.h"
-#include "sync/hub/restored.h"
+#include "sync/fleet/restore_hold.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -177,7 +177,7 @@ static int restore_and_report(const struct invocation *call, struct in_place_res
 int snapshot_restore_run(const struct invocation *call)
 {
 	const char *policy = invocation_text(call, "--policy"), *mistake = check_usage(call);
-	struct restore_amendment hold = {.prefix = FLEET_ROLLOUTS, .change = restored_hold_rollout};
+	struct restore_amendment hold = {.prefix = FLEET_ROLLOUTS, .change = restore_hold_rollout};
 	struct location location = {0};
 	struct in_place_restore restore = {
 		.data_dir = location.data_dir,

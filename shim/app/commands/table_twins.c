@@ -271,9 +271,9 @@ const struct command twin_commands[] = {
 		.examples = "kedge fleet recover\n"
 			    "kedge fleet recover --yes",
 		.flags = FLAGS(SWITCH("--hold",
-				      "Deliver no release of the backup until --yes. Use it "
-				      "before you start kedge fleet serve on a restored etcd. "
-				      "kedge snapshot restore does this by itself."),
+				      "Deliver no release of the backup until --yes. This is "
+				      "automatic after kedge snapshot restore, and after a "
+				      "restore of the hubs' etcd."),
 			       SWITCH("--yes", "Deliver the present objects to these sites, and to "
 					       "those that return later."),
 			       SWITCH("--skip-hooks", "Do not run the Helm hooks that have been "

@@ -22,7 +22,6 @@
 #include <unistd.h>
 
 #define DIRECTORY "witness"
-#define ETCD_PREFIX "/sites.hub/witness"
 
 /* A member waits for WITNESS_WAIT_MS, and then repeats its request. */
 static const struct etcd_patience patience = {.call_ms = 700, .again_ms = 0};
@@ -39,16 +38,25 @@ struct hub_witness {
 
 /* --- entries in etcd -------------------------------------------------------------------------- */
 
+static struct membership_status membership_of(const struct hub_witness *witness)
+{
+	return hub_membership_status(sync_daemon_hub(witness->program->sync)->etcd->membership);
+}
+
+/* An entry counts only if etcd has not been restored since this hub's last poll.  A missing entry
+ * has a negative version that differs in each epoch, so that a registration which was sent before a
+ * restore is not accepted after it. */
 static enum err backend_read(void *context, const char *path, struct buffer *contents,
 			     int64_t *ret_version, char problem[PAIR_PROBLEM_BYTES])
 {
 	const struct hub_witness *witness = context;
 	const struct range_op op = {.key = bytes_of_string(path)};
+	struct restore_position position = membership_of(witness).restore.position;
 	struct etcd_page page = {.capacity = 0};
 	char why[STORE_PROBLEM_BYTES] = "";
 	enum err e = ERR_OK;
 
-	*ret_version = 0;
+	*ret_version = -position.epoch;
 	if (etcd_range(witness->client, &op, &page, why) != STATUS_OK)
 		e = ERR_AGAIN;
 	else if (!page.result.kv_count)
@@ -58,6 +66,8 @@ static enum err backend_read(void *context, const char *path, struct buffer *con
 	if (!e)
 		*ret_version = page.result.kvs->mod_revision;
 	etcd_page_fini(&page);
+	if (e != ERR_AGAIN && restore_check(witness->client, &position, why))
+		e = ERR_AGAIN;
 	snprintf(problem, PAIR_PROBLEM_BYTES, "%.180s", why);
 	return e;
 }
@@ -68,7 +78,7 @@ static enum err backend_write(void *context, const char *path, struct bytes cont
 {
 	const struct hub_witness *witness = context;
 	const struct etcd_condition condition = {.key = bytes_of_string(path),
-						 .mod_revision = version};
+						 .mod_revision = version > 0 ? version : 0};
 	const struct kv put = {.key = bytes_of_string(path), .value = contents};
 	const struct etcd_txn txn = {
 		.conditions = &condition, .condition_count = 1, .puts = &put, .put_count = 1};
@@ -89,11 +99,8 @@ static enum err backend_write(void *context, const char *path, struct bytes cont
 
 static bool backend_check(void *context, char problem[PAIR_PROBLEM_BYTES])
 {
-	const struct hub_witness *witness = context;
-	const struct hub_etcd *etcd = sync_daemon_hub(witness->program->sync)->etcd;
-
 	snprintf(problem, PAIR_PROBLEM_BYTES, "the hub's etcd is full");
-	return !hub_membership_status(etcd->membership).health.is_full;
+	return !membership_of(context).health.is_full;
 }
 
 static bool use_etcd_backend(struct hub_witness *witness)
@@ -132,7 +139,7 @@ static void open_votes(struct hub_witness *witness)
 	char problem[PAIR_PROBLEM_BYTES];
 
 	if (witness->program->mirrors) {
-		if (!votes_new(ETCD_PREFIX, &witness->votes, problem) &&
+		if (!votes_new(RESTORE_VOTES, &witness->votes, problem) &&
 		    !use_etcd_backend(witness)) {
 			votes_free(witness->votes);
 			witness->votes = NULL;

@@ -5,7 +5,7 @@
  * A hub that is itself a pair discards its entries whenever its leader changes, because it does not
  * know the votes that the other member granted.  It grants no vote until a pair has registered
  * again.  Hubs on one etcd cluster act as one witness, and keep the entries there below
- * /sites.hub/witness/.
+ * /sites.hub/witness/.  They discard them after a restore (sync/hub/etcd/restore_watch.h).
  *
  * Threads: see sync_witness_fn and witness_route_fn. */
 #ifndef SHIM_APP_PAIR_HUB_WITNESS_H

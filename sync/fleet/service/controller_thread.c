@@ -12,6 +12,7 @@
 #include "sync/fleet/service/stored_rules.h"
 #include "sync/fleet/service/time_zones.h"
 #include "sync/fleet/service/validator.h"
+#include "sync/hub/etcd/restore_watch.h"
 #include "sync/kube/upgrade_definition.h"
 #include "sync/twin/client/stored_object.h"
 
@@ -37,6 +38,9 @@ struct controller_thread {
 	uv_thread_t thread;
 	bool is_running;
 	int64_t next_log_ms;
+	struct restore_position position; /* of the hubs' etcd */
+	bool is_step_void; /* This step may have read a restored etcd, and must not write. */
+	void (*commit)(void *context, struct fleet_commit *commits, size_t count); /* the store's */
 	_Atomic int64_t success_s;
 
 	uv_mutex_t lock; /* guards the following fields */
@@ -126,6 +130,41 @@ static enum fleet_validity supports(void *context, struct bytes key, struct byte
 	return validator_check(&thread->version_validator, key, value, ret_message);
 }
 
+/* After a restore of etcd, a hub must hold the Placements before the controller acts on them. */
+static enum err check_restore(struct controller_thread *thread)
+{
+	char problem[STORE_PROBLEM_BYTES];
+	enum err e = restore_check(thread->store.client, &thread->position, problem);
+
+	if (e == ERR_OVERTAKEN)
+		fleet_controller_reload(thread->controller);
+	else if (e)
+		memcpy(thread->store.problem, problem, sizeof(problem));
+	return e;
+}
+
+/* The restore may have happened between the reads of one step. */
+static void commit_unless_restored(void *context, struct fleet_commit *commits, size_t count)
+{
+	struct controller_thread *thread = context;
+
+	thread->is_step_void = thread->is_step_void || check_restore(thread);
+	if (!thread->is_step_void)
+		thread->commit(context, commits, count);
+	for (size_t i = 0; thread->is_step_void && i < count; i++)
+		commits[i].result = FLEET_FAILED;
+}
+
+static enum fleet_step step_unless_restored(struct controller_thread *thread)
+{
+	enum err e = check_restore(thread);
+
+	thread->is_step_void = false;
+	if (e && e != ERR_OVERTAKEN)
+		return FLEET_STEP_FAILED;
+	return fleet_controller_step(thread->controller);
+}
+
 static void run(void *context)
 {
 	struct controller_thread *thread = context;
@@ -142,7 +181,7 @@ static void run(void *context)
 			continue;
 		pauses = 0;
 		thread->validator.spent_ms = thread->version_validator.spent_ms = 0;
-		step = fleet_controller_step(thread->controller);
+		step = step_unless_restored(thread);
 		if (step != FLEET_STEP_FAILED)
 			thread->success_s = clock_system.wall_ms(NULL) / MS_PER_SECOND;
 		log_problem(thread);
@@ -225,6 +264,8 @@ static int start(struct controller_thread *thread, const struct invocation *call
 	etcd_client_be_patient(
 		client, &(struct etcd_patience){.call_ms = CALL_MS, .again_ms = FAILURE_PAUSE_MS});
 	etcd_store_init(&thread->store, client);
+	thread->commit = thread->store.store.commit;
+	thread->store.store.commit = commit_unless_restored;
 	thread->store.store.validate = validate;
 	thread->validator.clock = &clock_system;
 	thread->validator.dry_run = dry_run_create;
