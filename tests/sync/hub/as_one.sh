@@ -43,8 +43,6 @@ cloud_has() { [ -n "$("${etcdctl[@]}" get "/sites/berlin$key/$1" --keys-only)" ]
 is_stored() { "${etcdctl[@]}" get /sites.hub/pauses --print-value-only | jq -en "input | $1"; }
 page_has() { curl -sf "${pages[$1]}/status.json" >"$work/answer" && answer_has "$2"; }
 output_of() { "$kedge" "${@:2}" --data-dir "$work/$1" 2>&1; } # HUB COMMAND...
-# warns HUB COMMAND... : the command succeeds and writes a warning.
-warns() { output_of "$@" >"$work/answer" && grep warning "$work/answer"; }
 is_refused() { answers berlin '.hub | contains("paused")' status; }
 
 # Sets `serving` to the hub that berlin is in sync with, and `other` to the other hub.
@@ -134,7 +132,7 @@ for i in 0 1 2; do end_process "$work/m$i.pid" KILL; done
 check "without the etcd, status is not complete" soon answers $other '.complete == false' status
 check "without the etcd, a list is not complete" is_partial $other true pending list --site berlin
 check "without the etcd, a pause fails" refuses $other 1 "" pause --site berlin
-check "without the etcd, a removal warns that other hubs lack it" warns $other site remove oslo
+check "without the etcd, a removal fails" fails output_of $other site remove oslo
 check "the failed pause is not in force" row $other berlin '.paused | not'
 
 finish
