@@ -215,7 +215,8 @@ static bool has_problem(const struct site_slot *slot)
 	       (slot->state >= DELIVERY_HELD || slot->state == DELIVERY_MODIFIED ||
 		slot->receipt.replaced || lacks_images(slot) || slot->has_failed ||
 		slot->is_incompatible || control_cannot_use_window(slot) ||
-		slot->receipt.notes.late_ms);
+		slot->receipt.notes.late_ms ||
+		(slot->receipt.hold_cause[0] && slot->state == DELIVERY_PROGRESSING));
 }
 
 /* The worst states first, and then by name, so that two controllers write the same list. */

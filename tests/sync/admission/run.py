@@ -83,7 +83,7 @@ def application(case, webhook):
     case.twin.kubectl("wait --for condition=Established crd/plans.example.com")
     case.twin.apply({"apiVersion": "v1", "kind": "List", "items": list(objects.values())})
     expect_ready(case, "web")
-    case.twin.kubectl("label --all a=b crd," + ",".join(objects))
+    case.twin.kubectl(f"label --all crd,{','.join(objects)} a=b")
     case.twin.kubectl('patch pod tool --subresource resize -p {"spec":{"containers":[{"name":"app","resources":'
                       '{"requests":{"cpu":"20m"}}}]}}')
     case.expect("the Pod is resized", lambda user: "20m" in json.dumps(user.get("pods", "tool")["spec"]))
