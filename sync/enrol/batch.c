@@ -34,7 +34,8 @@ static enum err add_row(struct enrol_batch *batch, const struct batch_columns *c
 		return problem_say(
 			problem, ERR_MALFORMED,
 			"this heading is not the first row. Delete it, or the rows above it");
-	if (!machine_name_convert(batch->name_from, name, &entry.name, problem))
+	if (batch_columns_check_row(columns, batch, row, problem) ||
+	    !machine_name_convert(batch->name_from, name, &entry.name, problem))
 		return ERR_MALFORMED;
 	batch->entries[batch->count++] = entry;
 	return batch_columns_take_labels(columns, batch, row, entry.name.text, problem);
@@ -76,8 +77,9 @@ enum err enrol_batch_parse(struct bytes text, struct enrol_batch *batch,
 		return problem_say(problem, ERR_MALFORMED, "%s", reader.problem);
 	batch->entries = calloc(BATCH_NAMES_MAX, sizeof(*batch->entries));
 	batch->label_keys = json_array();
+	batch->secret_columns = json_array();
 	batch->labels = json_object();
-	if (!batch->entries || !batch->label_keys || !batch->labels)
+	if (!batch->entries || !batch->label_keys || !batch->secret_columns || !batch->labels)
 		return problem_no_memory(problem);
 	for (bool is_first = true; !e && csv_next(&reader, &row); is_first = false) {
 		if (is_first)
@@ -109,5 +111,6 @@ void enrol_batch_fini(struct enrol_batch *batch)
 		return;
 	free(batch->entries);
 	json_decref(batch->label_keys);
+	json_decref(batch->secret_columns);
 	json_decref(batch->labels);
 }

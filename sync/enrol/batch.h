@@ -31,11 +31,12 @@ struct batch_entry {
 
 struct enrol_batch {
 	enum name_source name_from;
-	const char *label_columns;   /* comma-separated headings, or "none"; NULL: all */
+	const char *label_columns;   /* comma-separated headings, or "none"; NULL: the default */
 	struct batch_entry *entries; /* sorted by name, without duplicates */
 	size_t count;
-	json_t *label_keys; /* an array */
-	json_t *labels;	    /* an object of valid labels for each name */
+	json_t *label_keys;	/* an array */
+	json_t *secret_columns; /* an array of the headings that the default has left out */
+	json_t *labels;		/* an object of valid labels for each name */
 };
 
 /* Reads a plain list or a spreadsheet's export (shim/base/csv.h), according to batch->name_from and

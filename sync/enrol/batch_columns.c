@@ -4,11 +4,13 @@
 #include "shim/base/lookalike.h"
 #include "shim/base/slice.h"
 #include "shim/base/utf8.h"
+#include "sync/enrol/batch_secrets.h"
 #include "sync/enrol/problem.h"
 
 #include <ctype.h>
 #include <fnmatch.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #define LABEL_PART_BYTES_MAX 63 /* of a value, and of a key without its prefix */
 #define KEY_BYTES 256		/* A key that fits cannot exceed the limit of a prefix. */
@@ -216,10 +218,25 @@ static enum err add_key(struct batch_columns *columns, size_t column, json_t *ke
 	return ERR_OK;
 }
 
-/* If `wanted` is NULL, all columns except the names become labels. */
-static enum err add_keys(struct batch_columns *columns, const char *wanted, json_t *keys,
-			 char *problem)
+/* The heading is shown on a terminal, and may be in any encoding. */
+static enum err omit_secret(struct enrol_batch *batch, struct bytes heading, char *problem)
 {
+	char key[KEY_BYTES];
+
+	key_of(bytes_of(heading.data, MIN(heading.size, KEY_BYTES - 1)), key);
+	for (char *byte = key; *byte; byte++)
+		if (!isgraph((uint8_t)*byte))
+			*byte = '?';
+	return json_array_append_new(batch->secret_columns, json_string(key))
+		       ? problem_no_memory(problem)
+		       : ERR_OK;
+}
+
+/* If `wanted` is NULL, all columns except the names and the secrets become labels. */
+static enum err add_keys(struct batch_columns *columns, const char *wanted,
+			 struct enrol_batch *batch, char *problem)
+{
+	json_t *keys = batch->label_keys;
 	const size_t before = json_array_size(keys);
 	char key[KEY_BYTES];
 	enum err e = ERR_OK;
@@ -227,9 +244,11 @@ static enum err add_keys(struct batch_columns *columns, const char *wanted, json
 	for (size_t i = 0; !e && i < columns->heading.count; i++) {
 		const struct bytes heading = columns->heading.cells[i];
 
-		if (heading.size &&
-		    (wanted ? !strcasecmp(wanted, key_of(heading, key)) : i != columns->name))
-			e = add_key(columns, i, keys, problem);
+		if (!heading.size ||
+		    (wanted ? strcasecmp(wanted, key_of(heading, key)) != 0 : i == columns->name))
+			continue;
+		e = !wanted && batch_is_secret(heading) ? omit_secret(batch, heading, problem)
+							: add_key(columns, i, keys, problem);
 	}
 	if (!e && wanted && json_array_size(keys) == before)
 		e = problem_say(problem, ERR_MALFORMED,
@@ -246,13 +265,35 @@ enum err batch_columns_find(struct batch_columns *columns, struct enrol_batch *b
 	char key[KEY_BYTES];
 
 	if (!batch->label_columns)
-		return e ? e : add_keys(columns, NULL, batch->label_keys, problem);
+		return e ? e : add_keys(columns, NULL, batch, problem);
 	list = bytes_of_string(strcmp(batch->label_columns, "none") != 0 ? batch->label_columns
 									 : "");
 	while (!e && list.size)
-		e = add_keys(columns, key_of(slice_trim(slice_cut(&list, ',')), key),
-			     batch->label_keys, problem);
+		e = add_keys(columns, key_of(slice_trim(slice_cut(&list, ',')), key), batch,
+			     problem);
 	return e;
+}
+
+/* Text beyond the last heading may mean that the cells of the row have shifted, for example at a
+ * comma in a password.  No message about a label therefore quotes its cell. */
+enum err batch_columns_check_row(const struct batch_columns *columns,
+				 const struct enrol_batch *batch, const struct csv_row *row,
+				 char problem[ENROL_PROBLEM_BYTES])
+{
+	for (size_t i = 0; i < row->count; i++) {
+		const bool is_known = i < columns->heading.count &&
+				      (batch->label_columns || columns->heading.cells[i].size);
+
+		if (!row->cells[i].size || is_known || i == columns->name)
+			continue;
+		if (batch_check_cell(row->cells[i], problem))
+			return ERR_MALFORMED;
+		return problem_say(problem, ERR_MALFORMED,
+				   "column %zu has text, but no heading. Begin the file with a row "
+				   "that has headings for all columns",
+				   i + 1);
+	}
+	return ERR_OK;
 }
 
 enum err batch_columns_take_labels(const struct batch_columns *columns, struct enrol_batch *batch,
@@ -265,26 +306,18 @@ enum err batch_columns_take_labels(const struct batch_columns *columns, struct e
 		return problem_no_memory(problem);
 	for (size_t i = 0; i < row->count; i++) {
 		const struct bytes cell = row->cells[i];
-		/* Text beyond the last heading may mean that the cells of the row have shifted. */
-		const bool is_omitted = batch->label_columns && i < columns->heading.count;
 
-		if (!cell.size || (!columns->keys[i] && (is_omitted || i == columns->name)))
+		if (!cell.size || !columns->keys[i])
 			continue;
 		if (batch_check_cell(cell, problem))
 			return ERR_MALFORMED;
-		if (!columns->keys[i])
-			return problem_say(
-				problem, ERR_MALFORMED,
-				"column %zu has the text \"%.*s\", but no heading. Begin the "
-				"file with a row that has headings for all columns",
-				i + 1, SHOWN(cell));
 		if (!is_label_part(cell, false))
 			return problem_say(
 				problem, ERR_MALFORMED,
-				"\"%.*s\" is not a valid value for the label %.70s. Use up to 63 "
+				"column %zu has no valid value for the label %.70s. Use up to 63 "
 				"ASCII letters and digits, with -, _ or . between "
 				"them, " CHOOSE_LABELS,
-				SHOWN(cell), columns->keys[i]);
+				i + 1, columns->keys[i]);
 		if (json_object_set_new(labels, columns->keys[i],
 					json_stringn((const char *)cell.data, cell.size)))
 			return problem_no_memory(problem);

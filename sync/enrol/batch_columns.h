@@ -19,6 +19,10 @@ struct batch_columns {
 enum err batch_columns_find(struct batch_columns *columns, struct enrol_batch *batch,
 			    const struct csv_reader *reader, const struct csv_row *first,
 			    char problem[ENROL_PROBLEM_BYTES]);
+/* Refuses a row with text in a column that has no heading. */
+enum err batch_columns_check_row(const struct batch_columns *columns,
+				 const struct enrol_batch *batch, const struct csv_row *row,
+				 char problem[ENROL_PROBLEM_BYTES]);
 /* Adds the labels of a row to the batch. */
 enum err batch_columns_take_labels(const struct batch_columns *columns, struct enrol_batch *batch,
 				   const struct csv_row *row, const char *site,

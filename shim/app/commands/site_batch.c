@@ -71,6 +71,7 @@ static int print_token(const struct invocation *call, const struct enrol_invitat
 		put_names(&out, "reissued", batch, BATCH_REISSUED);
 		put_names(&out, "skipped", batch, BATCH_SKIPPED);
 		out_json(&out, "labels", json_incref(batch->label_keys));
+		out_json(&out, "secret-columns", json_incref(batch->secret_columns));
 		out_format(&out, "name-from", "%s", name_source_word(batch->name_from));
 		out_number(&out, "validSeconds", invitation->valid_s);
 		out_bytes(&out, "token", token);
@@ -88,6 +89,12 @@ static int print_token(const struct invocation *call, const struct enrol_invitat
 			i + 1 < count ? ""
 				      : "\nA machine that joins receives the Placements that "
 					"select its labels.\n");
+	for (size_t i = 0, count = json_array_size(batch->secret_columns); i < count; i++)
+		fprintf(stderr, "%s%s%s", i ? ", " : "Left out, because they look like secrets: ",
+			json_string_value(json_array_get(batch->secret_columns, i)),
+			i + 1 < count ? ""
+				      : "\nTo use one of them, list all the labels that you want "
+					"in --labels.\n");
 	fprintf(stderr,
 		"This token is valid for %s and works once for each name (--name-from %s).\n"
 		"Save it in the image as " SERVICE_TOKEN_FILE " with mode 0600, and run there:\n\n"

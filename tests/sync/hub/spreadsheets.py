@@ -20,10 +20,10 @@ SERIAL = "--name-from=serial"
 SITES = "/sites.fleet/registry/kedge.dev/sites/"
 
 
-def add(hub, text, *flags):
+def add(hub, text, *flags, output="json"):
     path = hub.directory.parent / "list.csv"
     path.write_bytes(text if isinstance(text, bytes) else text.encode())
-    return hub.command("site", "add", "--from", path, "--address", hub.sync_address, "--output", "json", *flags)
+    return hub.command("site", "add", "--from", path, "--address", hub.sync_address, "--output", output, *flags)
 
 
 def invited(hub, text, *flags):
@@ -98,6 +98,27 @@ def refusals(site):
         require("nothing is added", not done.stdout and not hub.files())
 
 
+def secrets(site):
+    hub = start_hub(site)
+    secret = ("bmc_password,BMCPassword2,iLO PW,rootpw,Wi-Fi Pass,wifipass,WPA-PSK,tillKey,APIkey,SSH key (root),PIN,"
+              "PINs,k3s_token,clientSecret,Secrets,Door code,Pwd,passwd,Passphrase,Credentials,SNMP community,Kennwort,"
+              "Contraseña,Mot de passe,example.com/password,Secretary password,Key account key").split(",")
+    innocent = ("keyboard,passage,turnkey,Turn-key,Key account,Secretary,bypass,compass,spin,shipping,monkey,author,"
+                "credit,zip code,barcode,storeCode,community,power,passengers,Ping,user").split(",")
+    rows = ["name", *secret, *innocent], ["a", *["hunter2"] * len(secret), *["yes"] * len(innocent)]
+    result = json.loads(add(hub, "\n".join(map(",".join, rows))).stdout)
+    require(f"each secret is named: {result}", len(result["secret-columns"]) == len(secret))
+    require("only the other columns are labels", list(labels_in(hub)["a"].values()) == ["yes"] * len(innocent))
+    done = add(hub, "name,bmc_password,ring\nb,hunter2 & more,1", output="text")
+    require(f"the text names the column: {done.stderr}", done.returncode == 0 and "bmc_password" in done.stderr)
+    outputs = [done, add(hub, "name,pin\nc,hunter2 & more", "--labels=pin"), add(hub, "name,pw\nc,hunter2,hunter2"),
+               add(hub, "pw,name\nhunter2,hunter2!,c"), add(hub, "name,pw,ring\nc,hunter2,hunter2!")]
+    require("the others are refused", all(done.returncode == 1 for done in outputs[1:]))
+    require(f"no value is printed: {outputs}", not any("hunter2" in done.stdout + done.stderr for done in outputs))
+    invited(hub, "name,PIN,token\nd,560001,hunter2", "--labels=pin")
+    require("the user can ask for such a column", labels_in(hub)["d"] == {"pin": "560001"})
+
+
 def plain_lists(site):
     new, old = stopped_hub(site), stopped_hub(site, "old")
     old.program = old_program()
@@ -136,4 +157,4 @@ def labels(site, kind):
 
 
 sys.exit(run_all(globals(), sys.argv[2:] or [
-    "labels:etcd", "labels:sqlite", "labels:tls", "exports", "headings", "refusals", "plain_lists"]))
+    "labels:etcd", "labels:sqlite", "labels:tls", "exports", "headings", "refusals", "secrets", "plain_lists"]))
