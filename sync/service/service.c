@@ -347,6 +347,7 @@ enum err sync_daemon_open(struct sync_daemon *daemon, struct store *store,
 
 	daemon->store = store;
 	problem[0] = 0;
+	rules_record(daemon);
 	if (daemon->is_hub)
 		advertise_open(&service->hub);
 	e = open_common(daemon);

@@ -9,7 +9,9 @@
 #include "sync/core/ledger/divergence_write.h"
 #include "sync/core/ledger/stamper.h"
 #include "sync/core/limits.h"
+#include "sync/core/rules/empty_file.h"
 #include "sync/host/journal_events.h"
+#include "sync/host/rule_record.h"
 #include "sync/inspect/inspect.h"
 
 #include <stdio.h>
@@ -32,8 +34,21 @@ struct divergence_merge {
 
 /* --- rules ------------------------------------------------------------------------------------ */
 
-static enum err read_rules(const char *path, struct rules **ret_rules, char problem[PROBLEM_BYTES])
+/* A reload refuses an empty file, but a member must start with one. */
+static enum err parse_rules(const struct config *config, bool is_reload, struct buffer *text,
+			    struct rules **ret_rules, char why[RULES_PROBLEM_BYTES])
 {
+	if (is_reload && rules_file_is_empty(buffer_bytes(text)))
+		return problem_say(why, ERR_MALFORMED, "the file is empty. " EMPTY_RULES_REMEDY);
+	if (rule_record_recall(config->data_dir, text) == RULES_LOST)
+		return rules_builtin(ret_rules);
+	return rules_parse(buffer_bytes(text), ret_rules, why);
+}
+
+static enum err read_rules(const struct config *config, bool is_reload, struct rules **ret_rules,
+			   char problem[PROBLEM_BYTES])
+{
+	const char *path = config->sync_rules;
 	struct buffer text = BUFFER_INIT(RULES_FILE_BYTES_MAX);
 	char why[RULES_PROBLEM_BYTES] = "";
 	int error;
@@ -42,7 +57,7 @@ static enum err read_rules(const char *path, struct rules **ret_rules, char prob
 	if (!path[0])
 		return rules_builtin(ret_rules);
 	error = small_file_take(input_open(path, INPUT_WAIT_MS), &text);
-	e = error ? ERR_STORAGE : rules_parse(buffer_bytes(&text), ret_rules, why);
+	e = error ? ERR_STORAGE : parse_rules(config, is_reload, &text, ret_rules, why);
 	buffer_fini(&text);
 	if (e && !why[0])
 		snprintf(why, sizeof(why), "%s", error ? strerror(error) : err_text(e));
@@ -52,12 +67,12 @@ static enum err read_rules(const char *path, struct rules **ret_rules, char prob
 	return e;
 }
 
-static enum err load_rules(struct divergence_merge *merge, const char *path,
-			   char problem[PROBLEM_BYTES])
+static enum err load_rules(struct divergence_merge *merge, const struct config *config,
+			   bool is_reload, char problem[PROBLEM_BYTES])
 {
 	uint8_t hash[RULES_HASH_BYTES];
 	struct rules *rules = NULL;
-	enum err e = read_rules(path, &rules, problem);
+	enum err e = read_rules(config, is_reload, &rules, problem);
 
 	if (!e)
 		e = rules_hash(rules, hash);
@@ -74,7 +89,7 @@ void divergence_merge_reload(struct program *program)
 {
 	char problem[PROBLEM_BYTES] = "out of memory";
 
-	if (load_rules(program->merge, program->config.sync_rules, problem))
+	if (load_rules(program->merge, &program->config, true, problem))
 		log_warn("pair: keeping the previous rules for merging after a split brain",
 			 LOG_STRING("error", problem));
 }
@@ -90,7 +105,7 @@ enum err divergence_merge_new(const struct config *config, struct divergence_mer
 			      char problem[PROBLEM_BYTES])
 {
 	struct divergence_merge *merge = calloc(1, sizeof(*merge));
-	enum err e = merge ? load_rules(merge, config->sync_rules, problem)
+	enum err e = merge ? load_rules(merge, config, false, problem)
 			   : fault(ERR_NOMEM, "the split-brain merge");
 
 	if (e)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sync_stop.h - a server whose sync identity is damaged serves its clients without sync.  So does
- * a site whose identity or rule file has the profile shared, which releases up to 0.7.0 had.
+ * a site whose identity or rule file has the profile shared, which releases up to 0.7.0 had,
+ * and a server that has lost its rules (sync/host/rule_record.h).
  *
  * The rows that it writes have no sync metadata.  They replicate later, like rows from before a
  * site joined its hub (sync/core/engine/attach.c).  The server restarts when the file is valid
@@ -13,10 +14,12 @@
 #include "shim/app/config/config.h"
 #include "shim/base/problem.h"
 
+#define SYNC_STOP_RULES "sync-rules"
+
 struct program;
 
 struct sync_stop {
-	const char *file;	   /* a name in DATA_DIR/sync, or "sync-rules"; NULL: sync runs */
+	const char *file;	   /* a name in DATA_DIR/sync, or SYNC_STOP_RULES; NULL: none */
 	const char *shared_remedy; /* NULL: the file is damaged */
 };
 

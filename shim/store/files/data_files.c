@@ -33,6 +33,7 @@ const struct data_file data_files[] = {
 	{"kedge.saved", .damage = DAMAGE_HARMLESS},
 	{"kedge.inode", .damage = DAMAGE_HARMLESS},
 	{"kedge.users", .damage = DAMAGE_HARMLESS},
+	{"kedge.rules", .damage = DAMAGE_HARMLESS},
 	{"kedge.repairs", .damage = DAMAGE_HARMLESS},
 	{"kedge.crashes", .damage = DAMAGE_HARMLESS},
 	{"kedge.peer-urls", .damage = DAMAGE_HARMLESS},

@@ -3,8 +3,10 @@
 
 #include "shim/app/cli/verb.h"
 #include "shim/base/exit.h"
+#include "shim/base/plain.h"
 #include "shim/base/problem.h"
 #include "shim/base/small_file.h"
+#include "sync/core/rules/empty_file.h"
 #include "sync/etcd/keys.h"
 #include "sync/fleet/layout.h"
 #include "sync/twin/client/stored_object.h"
@@ -35,15 +37,36 @@ static enum err make_value(void *context, const struct kube_birth *birth, struct
 								      : ERR_REQUEST_TOO_LARGE;
 }
 
+/* An empty rule file must not replace the rules that it had. */
+static int recall(struct etcd_client *etcd, const char *path, struct buffer *file)
+{
+	char problem[STORE_PROBLEM_BYTES];
+	struct kv kv;
+
+	plain_line(stderr,
+		   "kedge: warning: %s is empty, so the stored rules stay. " EMPTY_RULES_REMEDY,
+		   path);
+	file->size = 0;
+	if (keys_get(etcd, BYTES_LITERAL(FLEET_RULES), 0, &kv, problem) != STATUS_OK)
+		return verb_cannot(problem, "read the stored rules");
+	if (kv.mod_revision && !buffer_append(file, kv.value))
+		return verb_cannot("out of memory", "read the stored rules");
+	return EXIT_OK;
+}
+
 int stored_rules_publish(struct etcd_client *etcd, const char *path, struct rules **ret_rules)
 {
 	struct buffer file = BUFFER_INIT(RULES_FILE_BYTES_MAX);
 	int error = path ? small_file_take(open(path, O_RDONLY | O_CLOEXEC), &file) : 0;
-	struct bytes text = file.size ? buffer_bytes(&file) : BUILT_IN;
+	int status = error ? verb_cannot(strerror(error), "read %s", path) : EXIT_OK;
 	char problem[STORE_PROBLEM_BYTES];
-	int status = error ? verb_cannot(strerror(error), "read %s", path)
-			   : parse(text, path ? path : "the program", ret_rules);
+	struct bytes text;
 
+	if (!status && path && rules_file_is_empty(buffer_bytes(&file)))
+		status = recall(etcd, path, &file);
+	text = file.size ? buffer_bytes(&file) : BUILT_IN;
+	if (!status)
+		status = parse(text, path ? path : "the program", ret_rules);
 	if (!status && stored_object_update(etcd, FLEET_RULES, make_value, &text, problem))
 		status = verb_cannot(problem, "store the rules");
 	buffer_fini(&file);

@@ -10,6 +10,8 @@ import pathlib
 import random
 import re
 import shutil
+import signal
+import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "lib"))
@@ -31,7 +33,7 @@ SETTINGS = [
     (("sync/sites.agreed", "sync/sites.epoch", "mirrors"), ["etcd"]),
     (("sync/ca.*", "sync/hub.pem", "sync/sites.txt", "sync/advertise", "sync/box.[*]", "sync/paused.[*]",
       "kedge.sock.pods"), ["hub"]),
-    (("sync/witness[*]", "sync/enrol.lock", "sync/audit.left", "sync/[*].*"), ["site", "hub"]),
+    (("kedge.rules", "sync/witness[*]", "sync/enrol.lock", "sync/audit.left", "sync/[*].*"), ["site", "hub"]),
     (("sync/*",), ["site"]),
     (("*",), ["single"]),
 ]
@@ -384,15 +386,109 @@ def newer_files_stay(site):
     soon("both list the site", lambda: all("newer" in path.read_text() for path in lists))
 
 
+EMPTY_RULES = [b"", b" \t\r\n", b"\xef\xbb\xbf", bytes(4096), b"# rules: []\n", b"# cut\n\0\0", b"---\n", b"{}\n",
+               "# \u010a rules\n".encode("utf-16")]
+SECRETS = "/registry/secrets/shop/"
+
+
+class SecretsStay:
+    """Only one side has a rule file. It keeps the Secrets at the site, or at the hub."""
+
+    def __init__(self, site, where, text="rules: [{key: secrets, flow: never}]"):
+        self.path, self.count = site.directory / "rules.yaml", 0
+        self.path.write_text(text)
+        site.flags["shop"] = ["--sync-rules", self.path] if where == "site" else []
+        hub, shop = hub_and_site(site, *(["--sync-rules", self.path] if where == "hub" else []))
+        sides = (shop, ""), (hub, TWIN)
+        (self.server, self.here), (self.peer, self.there) = sides if where == "site" else reversed(sides)
+        self.sends_secret()
+
+    def sends_secret(self):
+        self.count += 1
+        for prefix in SECRETS, PREFIX:
+            self.server.put(f"{self.here}{prefix}{self.count}")
+        eventually("a later write arrives", lambda: str(self.count) in values(self.peer, self.there + PREFIX))
+        return str(self.count) in values(self.peer, self.there + SECRETS)
+
+    def reload(self, content):
+        def reloads():
+            return len(re.findall("cannot reload the rule file|new rules are in effect", self.server.log.read_text()))
+        before = reloads()
+        self.path.write_bytes(content)
+        self.server.process.send_signal(signal.SIGHUP)
+        soon("the server reads the file", lambda: reloads() > before)
+
+    def restart(self, content):
+        self.server.stop()
+        self.path.write_bytes(content)
+        self.server.start()
+        require("the server starts", is_up(self.server))
+
+    def warns(self):
+        return "rule-warnings" in status(self.server)
+
+
+def empty_rule_file(site, where):
+    rules = SecretsStay(site, where)
+    for content in EMPTY_RULES:
+        rules.reload(content)
+        require(f"a reload of {content[:20]} keeps the rules", not rules.sends_secret() and rules.warns())
+        checked = subprocess.run([rules.server.program, "rules", "check", rules.path], capture_output=True, text=True)
+        require("`kedge rules check` refuses it too", checked.returncode != 0 and "is empty" in checked.stderr)
+    for content in b"", bytes(100):
+        rules.restart(content)
+        require(f"a start with {content[:20]} keeps the rules", not rules.sends_secret() and rules.warns())
+    rules.reload(b"profile: twin\n")
+    require("the user can choose the built-in rules", rules.sends_secret() and not rules.warns())
+    rules.reload("rules: [{key: secrets, flow: never}]".encode("utf-16"))
+    rules.restart(b"")
+    require("a reload is recorded too", not rules.sends_secret())
+
+
+def empty_rule_file_without_record(site):
+    rules = SecretsStay(site, "site", "# no rules yet\n")
+    require("a file that never had rules selects the built-in ones", rules.sends_secret() and rules.warns())
+    for content in bytes(100), b"":
+        if not content:  # The newest rules cannot be recorded, and the previous ones are outdated.
+            (rules.server.directory / "kedge.rules.kedge.part").mkdir()
+            rules.reload(b"rules: [{key: secrets, flow: never, why: newer}]")
+        rules.restart(content)
+        soon("sync is stopped", lambda: INVALID in alerts(rules.server))
+        rules.server.put(SECRETS + "meanwhile")
+        rules.path.write_text("rules: [{key: secrets, flow: nev")
+        require("half a file does not end the server", not happens(lambda: not rules.server.is_running(), 3))
+        rules.path.write_text("rules: [{key: secrets, flow: never}]")
+        rules.sends_secret()
+        require("sync resumes with the rules", "meanwhile" not in values(rules.peer, TWIN + SECRETS))
+
+
+def empty_rule_file_in_pair(site):
+    path = site.directory / "rules.yaml"
+    path.write_text("rules: [{key: secrets, flow: never}]")
+    site.flags = {member: ["--sync-rules", path] for member in "ab"}
+    hub = start_hub(site)
+    a, b = site.create(hub=hub)
+    soon("both record the rules", lambda: all((each.directory / "kedge.rules").exists() for each in (a, b)))
+    site.stop()
+    path.write_bytes(bytes(100))
+    site.start()
+    site.lead(b)
+    for prefix in SECRETS, PREFIX:
+        b.put(prefix + "new")
+    eventually("the later write arrives", lambda: values(hub, TWIN + PREFIX))
+    require("the Secret stays", not values(hub, TWIN + SECRETS))
+
+
 KINDS = "site", "hub", "single", "member"
 SHORT = [*(f"each_file:{kind}" for kind in KINDS), "manual_lists_each_file", "unlisted_file_is_found", "damaged_votes",
          "writes_arrive_later:site:site.pem", "writes_arrive_later:hub:ca.pem:missing:compacts", "copy_reuses_no_dot",
          "replacement_still_waits", "site_joins_again", "member_gets_the_peers_copy:leader:site.pem",
          "member_gets_the_peers_copy:leader:sites.txt:missing", "lone_member_serves", "outdated_list_is_reported",
-         "newer_files_stay", "deletions_survive_a_repair"]
+         "newer_files_stay", "deletions_survive_a_repair", "empty_rule_file:site", "empty_rule_file:hub",
+         "empty_rule_file_without_record"]
 LONG = [*(f"each_file:{kind}:{how}" for kind in (*KINDS, "etcd") for how in DAMAGE),
         "writes_arrive_later:site:site.pem:missing:compacts", "writes_arrive_later:hub:sites.txt",
-        "lone_member_serves:old",
+        "lone_member_serves:old", "empty_rule_file_in_pair",
         *(f"member_gets_the_peers_copy:{role}:{name}" for role in ("leader", "follower")
           for name in ("site.pem", "ca.pem", "sites.txt"))]
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT))
