@@ -161,10 +161,12 @@ def leaving(host):
     for script in ("exit 2", "kill -KILL $$"):
         host.sh("install /dev/fd/0 /usr/bin/kedge", f"#!/bin/sh\n{script}\n")
         starts(host, f"if kedge ends with `{script}`")
-    host.sh(f"rm -f /usr/bin/kedge /usr/share/debconf/confmodule; sh {os.getcwd()}/deploy/debian/kedge.postrm purge")
+    host.write("/usr/share/debconf/confmodule", "db_input() { :; }; db_go() { :; }; db_get() { RET=true; }\n")
+    host.sh(f"rm -f /usr/bin/kedge; sh {os.getcwd()}/deploy/debian/kedge.postrm purge")
     starts(host, "after a purge")
     left = host.sh("ls /var/lib/kedge-setup").split()
-    check("a purge leaves just the tokens", "k3s-token" in left and all("k3s-token" in name for name in left), left)
+    check("a purge of the data leaves just the tokens",
+          "k3s-token" in left and all("k3s-token" in name for name in left), left)
 
 
 def main():
