@@ -51,7 +51,7 @@ install -D -m 0644 -t usr/share/licenses/kedge %{_sourcedir}/LICENSE
 
 %post
 set -e
-%{hook} configure
+%{hook} configure "$([ "$1" != 1 ] || echo new)"
 systemd-sysusers kedge.conf
 systemd-tmpfiles --create kedge.conf || true
 [ "$1" != 1 ] || for unit in kedge.socket kedge.service; do systemctl --quiet --no-reload enable $unit || true; done
@@ -67,4 +67,5 @@ systemd-tmpfiles --create kedge.conf || true
 %postun
 [ "$1" = 0 ] || exit 0
 find /etc/systemd/system -path '*.wants/kedge*' -xtype l -delete || true
+rmdir /etc/systemd/system/kedge.service.wants 2>/dev/null || true
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || true

@@ -3,7 +3,8 @@
 # The steps that the scripts of the Debian package and of the RPM share. The packages install this file in
 # /usr/share/kedge. An upgrade never runs kedge, because the installed program may be the one that is broken.
 #
-#   configure  installs the configuration, if there is none, and takes over from a static binary
+#   configure  installs the configuration, if there is none, takes over from a static binary, and schedules snapshots;
+#              the further argument `new` means that no version of the package was installed before
 #   remember   records the running servers, before an upgrade replaces the files
 #   restart    restarts the services, and fails if a recorded server does not return; disables a new server beside etcd
 #   revert     is like restart, but only the datastore must return
@@ -23,10 +24,28 @@ property() { systemctl show --value --property "$2" "$1"; } # UNIT NAME
 is_enabled() { systemctl --quiet is-enabled "$1" 2>/dev/null; }
 is_self_installed() { [ -z "${DPKG_ROOT:-}" ] && grep -qs 'kedge setup' /etc/tmpfiles.d/kedge.conf; }
 
+# The server starts the timer, so a machine that is only a witness runs none. `systemctl disable` removes that link too.
+# systemd creates the stamp when the timer first starts. It thus shows that an administrator has disabled the timer, and
+# that the existing snapshots are those of the timer.
+schedule_snapshots() { # new|''
+	timer=kedge-snapshot.timer directory=${DPKG_ROOT:-}/var/lib/kedge/snapshots
+	stamp=${DPKG_ROOT:-}/var/lib/systemd/timers/stamp-$timer
+	[ "$(systemctl --root="${DPKG_ROOT:-/}" is-enabled $timer 2>/dev/null)" = disabled ] || return 0
+	if [ -e "$stamp" ]; then
+		[ "$1" = new ] || return 0
+	elif ls "$directory"/kedge-*Z.db >/dev/null 2>&1; then
+		say "$timer stays disabled, because it would delete old snapshots of yours in $directory."
+		return 0
+	fi
+	systemctl --root="${DPKG_ROOT:-/}" --quiet add-wants kedge.service $timer &&
+		mkdir -p "${stamp%/*}" && touch "$stamp" || return 0
+	say "a snapshot is saved in $directory every night. To turn that off, run: systemctl mask --now $timer"
+}
+
 # The configuration is not a file of the package. An upgrade would replace an unedited one, which could lock out the
 # clients that were set up for it.
-configure() {
-	config=${DPKG_ROOT:-}/etc/kedge/kedge.yaml
+configure() { # new|''
+	installation=$1 config=${DPKG_ROOT:-}/etc/kedge/kedge.yaml
 	if [ ! -e "$config" ]; then
 		install -D -m 0644 "${0%/*}/kedge.yaml" "$config"
 	elif grep -q '^listen-client-urls:.*http://' "$config"; then
@@ -38,7 +57,9 @@ configure() {
 		if may_control_services restart; then remember; fi
 		is_enabled kedge.service || install -D -m 0644 /dev/null $keep_disabled
 		/usr/bin/kedge setup remove
+		installation=
 	fi
+	schedule_snapshots "$installation"
 	for copy in "${DPKG_ROOT:-}"/etc/systemd/system/kedge*; do
 		if [ -f "$copy" ] && { [ -f "/lib${copy#*/etc}" ] || [ -f "/usr/lib${copy#*/etc}" ]; } && [ ! -L "$copy" ]; then
 			say "$copy hides the package's unit. Unless you have changed it on purpose, delete it," \
@@ -179,7 +200,7 @@ remove() {
 }
 
 case ${1:-} in
-configure) configure ;;
+configure) configure "${2:-}" ;;
 remember) if may_control_services restart; then remember; fi ;;
 restart | revert)
 	yield_to_etcd

@@ -37,3 +37,11 @@ struct save_space save_space_of(const char *directory, const char *data_dir, int
 	space.desired_bytes = MAX(space.required_bytes, disk.size_bytes / ALMOST_FULL_SHARE);
 	return space;
 }
+
+void save_space_spare(struct save_space *space, const char *directory, int64_t snapshot_bytes)
+{
+	const struct disk_space disk = disk_space_of(directory);
+
+	space->required_bytes = MAX(space->required_bytes, disk.operating_bytes) + snapshot_bytes;
+	space->desired_bytes = MAX(space->required_bytes, disk.size_bytes / ALMOST_FULL_SHARE);
+}

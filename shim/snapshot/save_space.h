@@ -17,5 +17,8 @@ struct save_space {
 /* The server needs the reserve of room.h, half as much again for new writes, and `repair_bytes` for
  * the copy of the database that a repair makes. */
 struct save_space save_space_of(const char *directory, const char *data_dir, int64_t repair_bytes);
+/* Raises the limits for a snapshot that nobody has asked for.  It must not fill any disk, and must
+ * leave `snapshot_bytes` for the user's own next snapshot. */
+void save_space_spare(struct save_space *space, const char *directory, int64_t snapshot_bytes);
 
 #endif

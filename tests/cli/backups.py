@@ -147,6 +147,47 @@ def small_disk(site):
     nightly.run()
 
 
+@in_namespaces
+def automatic_leaves_room(site):
+    server, nightly = on_small_disk(site, 32)
+    nightly.words += ("--automatic",)
+    own = site.directory / "own.db"
+    leave_free(site, 13)
+    for _ in range(7):
+        nightly.run()
+        server.must("snapshot", "save", own)
+        own.unlink()
+    require("as many snapshots remain as fit", len(nightly.files()) > 1)
+    shutil.rmtree(nightly.directory)
+    leave_free(site, 9)
+    require("a snapshot that would take that room fails", server.command(*nightly.words).returncode == 1)
+    server.must("snapshot", "save", own)
+
+
+@in_namespaces
+def automatic_fills_no_other_disk(site):
+    server, nightly = with_data(site, keep=7)
+    server.put("large", "x" * MIB)
+    nightly.words += ("--automatic",)
+    nightly.directory.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=8m", "none", nightly.directory], check=True)
+    for _ in range(7):
+        nightly.run()
+        require("the disk keeps space for other programs", shutil.disk_usage(nightly.directory).free > 2 * MIB)
+
+
+def automatic_keeps_the_users_count(site):
+    server, nightly = with_data(site, keep=1)
+    nightly.words += ("--automatic",)
+    users = Nightly(server, keep=4)
+    users.run(2)
+    saved = users.files()
+    nightly.run(2)
+    require("the user's snapshots remain", saved <= nightly.files())
+    nightly.run()
+    require("the user's count applies", len(nightly.files()) == 4)
+
+
 def unreadable_order(site, disk=None):
     server, nightly = disk or with_data(site)
     good = nightly.run()
@@ -214,5 +255,5 @@ def hub_from_backup(site):
 
 SCENARIOS = """lost_directory damage:kedge.loss damage:kedge.db.corrupt-12 damage:kedge.db.damaged many_losses
     last_snapshot_is_corrupt small_disk unreadable_order unreadable_order_on_small_disk garbled_order
-    hub_from_backup""".split()
+    hub_from_backup automatic_leaves_room automatic_fills_no_other_disk automatic_keeps_the_users_count""".split()
 sys.exit(run_all(globals(), sys.argv[2:] or SCENARIOS))

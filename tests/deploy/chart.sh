@@ -46,6 +46,11 @@ done
 check "the Job cannot replace a CA" objects_hold '[.[].rules[]?.verbs[]] | unique == ["create", "get"]' "${mode[@]}"
 check "numbers keep their form" ends_with 0 'quota-backend-bytes: 8589934592' render "${all[@]}"
 check "text stays text" objects_hold 'any(..; . == "--oidc-client-id=a: \"b\" #{{c}}")' "${all[@]}"
+hub_starts_with() { objects_hold "[.[].spec.template.spec.containers[]? | select(.name == \"hub\").command[:2]] == [$1]" "${@:2}"; }
+check "a volume gets snapshots" hub_starts_with '["with-snapshots.sh", "7"]'
+check "also with the values of an earlier chart" hub_starts_with '["with-snapshots.sh", "7"]' --set hub.snapshots=null
+check "they can be turned off" hub_starts_with '["kedge", "serve"]' --set hub.snapshots=0
+check "hubs on etcd take none" hub_starts_with '["kedge", "serve"]' "${mode[@]}"
 check "maintenance is accepted" submit --set maintenance=true
 sed -n '/^ *```yaml/,/^ *```$/ { /```/!s/^   //p }' "$root/docs/how-to/hub-in-kubernetes.md" >"$work/manual.yaml"
 check "the manual's values are accepted" objects_hold 'any(.metadata.name == "kedge-twin-berlin")' -f "$work/manual.yaml"

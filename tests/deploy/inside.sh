@@ -109,9 +109,8 @@ kedge doctor >/tmp/out
 code=$?
 ok "kedge doctor finds nothing wrong: $(grep -A1 ERROR /tmp/out)" [ $code = 0 ]
 ok "and the service" grep -q 'server: responding at revision' /tmp/out
-ok "snapshots are off" [ "$(systemctl is-enabled kedge-snapshot.timer)" = disabled ]
-systemctl enable --now kedge-snapshot.timer 2>/dev/null
-ok "until they are enabled" is ActiveState active kedge-snapshot.timer
+ok "snapshots are on" [ "$(systemctl is-enabled kedge-snapshot.timer)" = enabled ]
+ok "and scheduled" is ActiveState active kedge-snapshot.timer
 systemctl start kedge-snapshot.service
 ok "a snapshot is made beside the running server" [ $? = 0 ]
 ok "and is whole" kedge snapshot status /var/lib/kedge/snapshots/kedge-*Z.db
@@ -280,13 +279,46 @@ ok "the configuration, too" grep -q '^# mine' /etc/kedge/kedge.yaml
 ok "it is installed again" install /packages/new.deb
 ok "and serves" eventually lives
 ok "what was there" [ "$(revision)" -ge "$had" ]
-echo 'kedge kedge/purge-data boolean false' | debconf-set-selections
+echo 'kedge kedge/purge-data boolean true' | debconf-set-selections # the default that release 0.7.0 stored
 dpkg -P kedge >/tmp/dpkg.log 2>&1
-ok "purged with the answer no, the data stays" [ -s /var/lib/kedge/data/kedge.db ]
+for file in /var/lib/kedge/{data/kedge.db,snapshots/kedge-*Z.db,tls/ca.key}; do
+	ok "an unattended purge keeps $file" [ -s "$file" ]
+done
+ok "and says where" [ "$(grep -cE '/var/lib/kedge/(data|snapshots) ' /tmp/dpkg.log)" = 2 ]
 ok "the configuration goes" [ ! -e /etc/kedge/kedge.yaml ]
 install /packages/new.deb
+ok "a new installation serves the data" eventually lives
+ok "and resumes the snapshots" is ActiveState active kedge-snapshot.timer
+
+# --- the choices of the administrator -------------------------------------------------------------------
+stays_off() { install /packages/new.deb && ! is ActiveState active kedge-snapshot.timer; }
+systemctl --quiet disable --now kedge-snapshot.timer
+ok "an upgrade leaves a disabled timer off" stays_off
+rm /var/lib/systemd/timers/stamp-kedge-snapshot.timer # as if the timer had never run
+ok "and does not rotate the snapshots of a user" stays_off
+rm /var/lib/kedge/snapshots/kedge-*
+systemctl --quiet mask kedge-snapshot.timer
+ok "nor start a masked timer" stays_off
+systemctl --quiet unmask kedge-snapshot.timer
+install /packages/new.deb
+ok "otherwise it schedules snapshots" is ActiveState active kedge-snapshot.timer
+
+systemctl stop kedge.socket kedge.service
+mkdir -p /srv/kedge /etc/systemd/system/kedge.service.d && chown kedge: /srv/kedge
+printf '[Service]\nReadWritePaths=/srv/kedge\n' >/etc/systemd/system/kedge.service.d/data.conf
+echo 'profile: twin' >/etc/kedge/rules.yaml
+sed -i 's,^data-dir:.*,data-dir: "/srv/kedge" # mine\nsync-rules: /etc/kedge/rules.yaml,' /etc/kedge/kedge.yaml
+systemctl daemon-reload
+systemctl start kedge
+ok "the nightly run works with another data directory" systemctl start kedge-snapshot.service
+dpkg -P kedge >/tmp/dpkg.log 2>&1
+ok "a purge names that directory" grep -q '/srv/kedge stays' /tmp/dpkg.log
+ok "and keeps the setting of the rules with the data" grep -q ^sync-rules /etc/kedge/kedge.yaml
+rm -r /etc/kedge /etc/systemd/system/kedge.service.d
+
+install /packages/new.deb
 eventually lives
-echo 'kedge kedge/purge-data boolean true' | debconf-set-selections
+echo 'kedge kedge/delete-data boolean true' | debconf-set-selections
 dpkg -P kedge >/tmp/dpkg.log 2>&1
 ok "purged, the data goes" [ ! -e /var/lib/kedge ]
 ok "the purge deletes the data of the witness" [ ! -e /var/lib/kedge-witness ]

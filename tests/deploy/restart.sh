@@ -37,8 +37,7 @@ start_other_services() {
 		printf '%s\n' '[Service]' Type=exec ExecStart= 'ExecStart=sleep infinity' |
 			append "$name" "/etc/systemd/system/$unit.service.d/test.conf"
 	done
-	control daemon-reload && control enable --now kedge-witness kedge-twin@berlin kedge-snapshot.timer &&
-		control start kedge-upgrade
+	control daemon-reload && control enable --now kedge-witness kedge-twin@berlin && control start kedge-upgrade
 }
 
 healthy_upgrades() {
@@ -122,6 +121,7 @@ removal() {
 	verify "the package installs again" install_version "$VERSION"
 	verify "the server has kept its data" has_key "$name"
 	if [ "$format" = deb ]; then
+		echo 'kedge kedge/delete-data boolean true' | on "$name" debconf-set-selections
 		verify "the package is purged" on "$name" DEBIAN_FRONTEND=noninteractive dpkg --purge kedge
 		verify "no settings or data are left" prints_nothing on "$name" find /etc /var/lib -path '*/kedge*' -type f \
 			! -name test.conf ! -name 'stamp-*'
@@ -134,6 +134,7 @@ removal() {
 single_machine() {
 	verify "the machine boots" bare_machine "$name" "$1" && verify "the package installs" install_version "$VERSION" &&
 		verify "the server accepts a write" write_key "$name" && verify "more services start" start_other_services || return
+	verify "snapshots are scheduled" is_active kedge-snapshot.timer
 	healthy_upgrades
 	flush "$name"
 	broken_upgrades
@@ -153,6 +154,7 @@ binary_and_package() {
 	verify "the package takes over, and names a unit that was copied by hand" ends_with 0 $copy install_version "$VERSION"
 	verify "the witness runs the package's program" prints /usr/bin/kedge program_of kedge-witness
 	verify "the server stays disabled" fails control is-enabled kedge.socket kedge.service
+	verify "a witness schedules no snapshots" fails is_active kedge-snapshot.timer
 	on "$name" rm $copy
 	verify "the package is removed" remove
 	verify "the binary sets up a server" set_up server

@@ -30,6 +30,8 @@ hub:
   rules: ""
   # Further options of `kedge serve`, such as quota-backend-bytes.
   config: {}
+  # The number of daily snapshots to keep on the volume, as far as it has space to spare. 0 turns them off.
+  snapshots: 7
   resources:
     requests: {cpu: 100m, memory: 128Mi}
 

@@ -8,7 +8,7 @@
 
 #define TIMER "kedge-snapshot.timer"
 #define DROP_IN "/etc/systemd/system/kedge-snapshot.service.d/50-setup.conf"
-#define STATE_DIR "/var/lib/kedge/" /* the only directory that the packaged unit may write */
+#define STATE_DIR "/var/lib/kedge/" /* The packaged unit can always write there. */
 
 void nightly_snapshots_describe(const struct setup *setup, struct managed_files *files)
 {

@@ -3,8 +3,11 @@
 
 #include "shim/app/cli/verb.h"
 #include "shim/app/commands/hub_archive.h"
+#include "shim/base/disk_space.h"
+#include "shim/base/limits.h"
 #include "shim/base/plain.h"
 #include "shim/base/replace_file.h"
+#include "shim/base/small_file.h"
 #include "shim/snapshot/local_snapshots.h"
 #include "shim/snapshot/part.h"
 #include "shim/snapshot/save.h"
@@ -19,6 +22,7 @@
 #include <unistd.h>
 
 #define NAME_FORMAT "kedge-%Y%m%dT%H%M%SZ.db"
+#define KEEP_FILE ".kedge-keep" /* has the `keep` of the last run that was not automatic */
 #define SLACK_SHARE 16 /* The database may grow between its measurement and the save. */
 
 /* A machine without a clock battery can show the same time twice, so a name that is taken is
@@ -58,6 +62,22 @@ static bool prepare_directory(struct snapshot_rotation *rotation)
 	part_remove_left(directory, "*" PART_ENDING);
 	part_remove_left(directory, ROTATED_SNAPSHOT_PATTERN ".part"); /* of earlier releases */
 	return true;
+}
+
+/* An automatic run must not shorten the user's own rotation of the same directory. */
+static void agree_on_count(struct snapshot_rotation *rotation)
+{
+	char path[PATH_MAX], text[sizeof("-2147483648\n")];
+	int chosen;
+
+	snprintf(path, sizeof(path), "%s/" KEEP_FILE, rotation->directory);
+	chosen = (int)MIN(small_file_number(path, "", 0), (uint64_t)SNAPSHOTS_KEPT_MAX);
+	snprintf(text, sizeof(text), "%d\n", rotation->keep);
+	if (rotation->is_automatic)
+		rotation->keep = MAX(rotation->keep, chosen);
+	else if (!rotation->is_dry_run && chosen != rotation->keep &&
+		 !small_file_replace(path, bytes_of_string(text), 0600))
+		plain_line(stderr, "kedge: warning: cannot write %s: %s", path, strerror(errno));
 }
 
 static bool delete_snapshot(struct snapshot_rotation *rotation, size_t index)
@@ -127,11 +147,33 @@ static bool free_space(struct snapshot_rotation *rotation, const struct save_spa
 	return true;
 }
 
+static bool make_room(struct snapshot_rotation *rotation, int64_t database_bytes,
+		      int64_t extra_bytes)
+{
+	const char *directory = rotation->directory;
+	const int64_t new_bytes = database_bytes + database_bytes / SLACK_SHARE + extra_bytes;
+	struct save_space space = save_space_of(directory, rotation->data_dir, database_bytes);
+	char problem[STORE_PROBLEM_BYTES];
+
+	if (rotation->is_automatic)
+		save_space_spare(&space, directory, database_bytes);
+	if (!free_space(rotation, &space, new_bytes))
+		return false;
+	if (!rotation->is_automatic || rotation->is_dry_run ||
+	    disk_space_of(directory).free_bytes >= space.required_bytes + new_bytes)
+		return true;
+	snprintf(problem, sizeof(problem),
+		 "the disk needs %lld MiB of free space to spare it. Free some space, or save to "
+		 "another disk",
+		 (long long)((space.required_bytes + new_bytes) / MIB) + 1);
+	verb_cannot(problem, "save a snapshot in %s", directory);
+	return false;
+}
+
 bool snapshot_rotation_begin(struct snapshot_rotation *rotation, int64_t extra_bytes)
 {
 	char problem[STORE_PROBLEM_BYTES] = "";
 	struct save_source source;
-	struct save_space space;
 	enum err e;
 
 	rotation->deleted = json_array();
@@ -147,9 +189,7 @@ bool snapshot_rotation_begin(struct snapshot_rotation *rotation, int64_t extra_b
 		return false;
 	}
 	rotation->cluster_id = source.cluster_id;
-	space = save_space_of(rotation->directory, rotation->data_dir, source.bytes);
-	return free_space(rotation, &space,
-			  source.bytes + source.bytes / SLACK_SHARE + extra_bytes);
+	return make_room(rotation, source.bytes, extra_bytes);
 }
 
 bool snapshot_rotation_finish(struct snapshot_rotation *rotation, struct out *out)
@@ -162,6 +202,7 @@ bool snapshot_rotation_finish(struct snapshot_rotation *rotation, struct out *ou
 		rotation->cluster_id = save_cluster_id(rotation->path);
 	snapshot_series_add(series, strrchr(rotation->path, '/') + 1, rotation->data_dir,
 			    rotation->cluster_id);
+	agree_on_count(rotation);
 	old_count = series->count - MIN(series->count, (size_t)rotation->keep);
 	snapshot_series_limit_protected(series, old_count);
 	if (series->is_order_unreadable) /* The file lists at most this many. */

@@ -17,7 +17,8 @@ struct snapshot_rotation {
 	const char *directory;
 	const char *data_dir;
 	int keep;
-	bool is_dry_run; /* nothing is created or deleted */
+	bool is_automatic; /* It yields to the space and the `keep` that the user needs. */
+	bool is_dry_run;   /* nothing is created or deleted */
 
 	/* snapshot_rotation_begin() sets the following fields. */
 	char path[PATH_MAX]; /* of the new snapshot */

@@ -206,6 +206,7 @@ static int save_and_rotate(const struct invocation *call, struct out *out)
 		.directory = call->argument,
 		.data_dir = call->location.data_dir,
 		.keep = (int)invocation_number(call, "--keep"),
+		.is_automatic = invocation_has(call, "--automatic"),
 		.is_dry_run = invocation_has(call, "--dry-run"),
 	};
 
@@ -225,6 +226,8 @@ int snapshot_save_run(const struct invocation *call)
 		return verb_usage_error(call, "--dry-run needs --keep.");
 	if (invocation_has(call, "--hub-files") && !rotates)
 		return verb_usage_error(call, "--hub-files needs --keep.");
+	if (invocation_has(call, "--automatic") && !rotates)
+		return verb_usage_error(call, "--automatic needs --keep.");
 	out_init(&out);
 	status = rotates ? save_and_rotate(call, &out) : save_to(call, &out);
 	if (!status && out.depth && (is_dry_run || call->format != OUTPUT_TEXT))

@@ -38,13 +38,17 @@ const struct command data_commands[] = {
 			   "To save a snapshot from another machine, use `etcdctl snapshot save`.",
 		.examples = "kedge snapshot save backup.db\n"
 			    "# Keep the seven newest snapshots in a directory:\n"
-			    "kedge snapshot save /var/lib/kedge/snapshots --keep 7",
+			    "kedge snapshot save /var/backups/kedge --keep 7",
 		.flags = FLAGS(FLAG("--keep", "N",
 				    "Treat FILE as a directory: save to a new file in it, named by"
 				    " the time, then delete all but the newest N such files."
 				    " The last snapshot from before a loss, repair or restore is"
 				    " kept too. Fewer are kept if the disk is short of space.",
 				    .kind = FLAG_NUMBER, .least = 1, .most = SNAPSHOTS_KEPT_MAX),
+			       SWITCH("--automatic",
+				      "With --keep, behave as kedge's own schedules do: leave room"
+				      " for a further snapshot on any disk, and use the N of the"
+				      " last run without this flag if it is larger."),
 			       SWITCH("--hub-files",
 				      "With --keep, at a hub, also save a tar archive of its keys,"
 				      " its list of sites and its settings next to the snapshot."),

@@ -3,7 +3,16 @@
 {{- define "kedge.hubContainer" -}}
 - name: hub
   {{- include "kedge.container" (dict "root" . "env" .Values.extraEnv) | nindent 2 }}
-  command: [kedge, serve, --config-file=/etc/kedge/kedge.yaml]
+  {{- /* With --reuse-values, Helm does not add the defaults of a newer chart. */}}
+  {{- $snapshots := dig "snapshots" 7 .Values.hub | int }}
+  command:
+  {{- if and $snapshots (not .Values.etcd.endpoints) }}
+  - with-snapshots.sh
+  - {{ quote $snapshots }}
+  {{- end }}
+  - kedge
+  - serve
+  - --config-file=/etc/kedge/kedge.yaml
   ports:
   - {name: sites, containerPort: 2390}
   - {name: metrics, containerPort: 2381}

@@ -57,5 +57,5 @@ data:
 apiVersion: v1
 kind: ConfigMap
 metadata: {{- include "kedge.metadata" (list . "scripts") | nindent 2 }}
-{{- $scripts := empty .Values.etcd.endpoints | ternary "{supervise,prepare-volume,backup,restore}" "supervise" }}
+{{- $scripts := empty .Values.etcd.endpoints | ternary "{supervise,prepare-volume,with-snapshots,backup,restore}" "supervise" }}
 data: {{- (.Files.Glob (printf "scripts/%s.sh" $scripts)).AsConfig | nindent 2 }}

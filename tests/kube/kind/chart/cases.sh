@@ -238,6 +238,8 @@ test_other_mode() {
 restore() { kubectl exec -i svc/kedge-hub -c hub -- restore.sh; }
 
 test_backup() {
+	soon "the hub has saved a snapshot by itself" in_server hub sh -c \
+		'kedge snapshot status "$(ls /var/lib/kedge/daily-snapshots/*.db | tail -n 1)"'
 	once "a backup is saved" into hub.tar.gz in_server hub backup.sh
 	once "it is complete" tar -tzf "$work/hub.tar.gz" ./backup.db ./sync/ca.pem ./fleet/ca.key ./twins/berlin/ca.key
 	once "a running hub is not restored" ends_with 1 maintenance=true in_server hub restore.sh
