@@ -9,7 +9,7 @@ shift
 
 # The name of the file decides, so a Pod that restarts in a loop does not displace the snapshots of earlier days.
 while :; do
-	until wget -q -T 10 -Y off -O /dev/null http://127.0.0.1:2381/readyz 2>/dev/null; do sleep 5; done
+	until wget -q -Y off -O /dev/null http://127.0.0.1:2381/readyz 2>/dev/null; do sleep 5; done
 	ls "$directory/kedge-$(date -u +%Y%m%d)"T*Z.db 2>/dev/null ||
 		kedge snapshot save $directory --keep "$keep" --automatic
 	sleep 3600
