@@ -455,11 +455,17 @@ def empty_rule_file_without_record(site):
         rules.restart(content)
         soon("sync is stopped", lambda: INVALID in alerts(rules.server))
         rules.server.put(SECRETS + "meanwhile")
-        rules.path.write_text("rules: [{key: secrets, flow: nev")
-        require("half a file does not end the server", not happens(lambda: not rules.server.is_running(), 3))
         rules.path.write_text("rules: [{key: secrets, flow: never}]")
         rules.sends_secret()
         require("sync resumes with the rules", "meanwhile" not in values(rules.peer, TWIN + SECRETS))
+
+
+def half_written_rule_file(site):
+    """The wait is longer than the period of the server's self-check."""
+    rules = SecretsStay(site, "site", "")
+    rules.restart(bytes(100))
+    rules.path.write_text("rules: [{key: secrets, flow: nev")
+    require("the server keeps serving", not happens(lambda: not rules.server.is_running(), 10))
 
 
 def empty_rule_file_in_pair(site):
@@ -488,7 +494,7 @@ SHORT = [*(f"each_file:{kind}" for kind in KINDS), "manual_lists_each_file", "un
          "empty_rule_file_without_record"]
 LONG = [*(f"each_file:{kind}:{how}" for kind in (*KINDS, "etcd") for how in DAMAGE),
         "writes_arrive_later:site:site.pem:missing:compacts", "writes_arrive_later:hub:sites.txt",
-        "lone_member_serves:old", "empty_rule_file_in_pair",
+        "lone_member_serves:old", "empty_rule_file_in_pair", "half_written_rule_file",
         *(f"member_gets_the_peers_copy:{role}:{name}" for role in ("leader", "follower")
           for name in ("site.pem", "ca.pem", "sites.txt"))]
 sys.exit(run_all(globals(), LONG if sys.argv[2:] == ["--long"] else sys.argv[2:] or SHORT))

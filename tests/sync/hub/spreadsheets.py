@@ -106,7 +106,9 @@ def secrets(site):
     innocent = ("keyboard,passage,turnkey,Turn-key,Key account,Secretary,bypass,compass,spin,shipping,monkey,author,"
                 "credit,zip code,barcode,storeCode,community,power,passengers,Ping,user").split(",")
     rows = ["name", *secret, *innocent], ["a", *["hunter2"] * len(secret), *["yes"] * len(innocent)]
-    result = json.loads(add(hub, "\n".join(map(",".join, rows))).stdout)
+    done = add(hub, "\n".join(map(",".join, rows)))
+    require(f"the list is accepted: {done.stderr}", done.returncode == 0)
+    result = json.loads(done.stdout)
     require(f"each secret is named: {result}", len(result["secret-columns"]) == len(secret))
     require("only the other columns are labels", list(labels_in(hub)["a"].values()) == ["yes"] * len(innocent))
     done = add(hub, "name,bmc_password,ring\nb,hunter2 & more,1", output="text")
