@@ -461,7 +461,8 @@ outputs:
           `name`, `token`, `validSeconds`
         kedge site add --from: >-
           `token`, `validSeconds`, `name-from`, and the names that were `added`, `reissued` (moved from an earlier batch
-          token) or `skipped`; `labels`, the keys of the labels that were set
+          token) or `skipped`; `labels`, the keys of the labels that were set; `secret-columns`, the headings that were
+          left out because they look like secrets
         kedge site remove --unused: >-
           `unused`, the names
         kedge image prepare: >-
