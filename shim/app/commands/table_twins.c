@@ -170,9 +170,8 @@ const struct command twin_commands[] = {
 			     .kind = FLAG_PATH),
 			FLAG("--roles", "on|off",
 			     "Provide the roles view, edit, admin, kedge:viewer, kedge:deployer, "
-			     "kedge:approver and kedge:site-user, and their admission policy. The "
-			     "hub stores this setting. Default: on for a new fleet, and otherwise "
-			     "unchanged."),
+			     "kedge:approver and kedge:site-user. The hub stores this setting. "
+			     "Default: on for a new fleet, and otherwise unchanged."),
 			FLAG("--quiet-period", "DURATION",
 			     "How long the objects of a Placement must be unchanged before "
 			     "they become a revision. Default: 10s.",

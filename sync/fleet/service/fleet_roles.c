@@ -23,6 +23,7 @@
 struct roles_round {
 	const struct apiserver *server;
 	struct workspace work;
+	bool is_on, is_off; /* neither: the fleet is older than the roles */
 	uint32_t checksum;
 	struct buffer names; /* of the Placements, with a space before each */
 	json_t *response;    /* to the last request */
@@ -114,8 +115,9 @@ static int request(struct roles_round *round, const char *method, struct bytes t
 	return status;
 }
 
-/* Applies or deletes the objects.  Kubernetes before 1.30 answers 404 for a policy. */
-static bool send_manifest(struct roles_round *round, bool is_on)
+/* Applies the policy, and applies or deletes the roles.  Kubernetes before 1.30 answers 404 for a
+ * policy. */
+static bool send_manifest(struct roles_round *round)
 {
 	const char *text = embedded_file_text("fleet-roles.yaml");
 	const char *gap = strstr(text, NAMES_PLACEHOLDER), *next;
@@ -127,16 +129,20 @@ static bool send_manifest(struct roles_round *round, bool is_on)
 		       .data;
 	for (text = strstr(text, DOCUMENT_START); text; text = next) {
 		const char *path = text + strlen(DOCUMENT_START);
+		bool applies =
+			round->is_on || !key_starts_with(bytes_of_string(path), CLUSTER_ROLES);
 		struct bytes target =
 			workspace_format(work, "%.*s%s", (int)strcspn(path, "\n"), path,
-					 is_on ? "?fieldManager=kedge&force=true" : "");
+					 applies ? "?fieldManager=kedge&force=true" : "");
 		int status;
 
 		next = strstr(path, DOCUMENT_START);
-		status =
-			is_on ? request(round, "PATCH", target,
-					bytes_of(text, next ? (size_t)(next - text) : strlen(text)))
-			      : request(round, "DELETE", target, BYTES_LITERAL(""));
+		if (!applies && !round->is_off)
+			continue;
+		status = applies ? request(round, "PATCH", target,
+					   bytes_of(text,
+						    next ? (size_t)(next - text) : strlen(text)))
+				 : request(round, "DELETE", target, BYTES_LITERAL(""));
 		if (status / 100 != 2 && status != 404)
 			return false;
 	}
@@ -200,52 +206,42 @@ static bool aggregate(struct roles_round *round, bool grants)
 /* --- a round ---------------------------------------------------------------------------------- */
 
 /* The policy comes before the rules. */
-static bool turn_on(struct fleet_roles *roles, struct roles_round *round)
+static bool reconcile(struct fleet_roles *roles, struct roles_round *round)
 {
 	bool is_first = !roles->installed, is_enforced = false;
-	bool is_current = roles->aggregated == round->checksum;
+	bool is_current = roles->probed == round->checksum;
 
-	if (roles->installed != round->checksum && !send_manifest(round, true))
+	if (roles->installed != round->checksum &&
+	    (!send_manifest(round) || (round->is_off && !aggregate(round, false))))
 		return false;
 	roles->installed = round->checksum;
 	/* The API servers of the other hubs also need a second to load a new policy. */
-	if (is_first || (is_current && roles->is_granting))
+	if (is_first || (is_current && roles->is_enforced))
 		return true;
 	if (!probe_policy(round, &is_enforced) ||
-	    ((is_enforced || !is_current) && !aggregate(round, is_enforced)))
+	    (round->is_on && (is_enforced || !is_current) && !aggregate(round, is_enforced)))
 		return false;
-	roles->aggregated = round->checksum;
-	roles->is_granting = is_enforced;
-	TEXT_SET(round->problem, "the API server does not enforce the policy kedge-roles, so the "
-				 "roles grant nothing. The policy needs Kubernetes 1.30 or later, "
-				 "and the admission plugin ValidatingAdmissionPolicy");
+	roles->probed = round->checksum;
+	roles->is_enforced = is_enforced;
+	TEXT_SET(
+		round->problem,
+		"the API server does not enforce the policy kedge-roles, so Placements are not "
+		"separated and the roles grant nothing. The policy needs Kubernetes 1.30 or later, "
+		"and the admission plugin ValidatingAdmissionPolicy");
 	return is_enforced;
-}
-
-/* The rules go before the policy. */
-static bool turn_off(struct fleet_roles *roles, struct roles_round *round)
-{
-	roles->installed = 0;
-	if (roles->aggregated != round->checksum &&
-	    (!aggregate(round, false) || !send_manifest(round, false)))
-		return false;
-	roles->aggregated = round->checksum;
-	return true;
 }
 
 static bool run_round(struct fleet_roles *roles, struct roles_round *round)
 {
 	struct kv setting;
-	bool is_on;
 
 	if (keys_get(round->server->hub.etcd, BYTES_LITERAL(FLEET_ROLES), 0, &setting,
 		     round->problem) != STATUS_OK)
 		return false;
-	if (!setting.mod_revision)
-		return true;
-	is_on = slice_is(setting.value, "on");
-	round->checksum = crc32c(0, setting.value);
-	return read_inputs(round) && (is_on ? turn_on(roles, round) : turn_off(roles, round));
+	round->is_on = setting.mod_revision && slice_is(setting.value, "on");
+	round->is_off = setting.mod_revision && !round->is_on;
+	round->checksum = crc32c(0, setting.mod_revision ? setting.value : BYTES_LITERAL("unset"));
+	return read_inputs(round) && reconcile(roles, round);
 }
 
 void fleet_roles_update(struct fleet_roles *roles, const struct apiserver *server)

@@ -2,8 +2,9 @@
 /* fleet_roles.h - maintains the admission policy and the roles of deploy/fleet-roles.yaml, and the
  * rules of the roles view, edit and admin.
  *
- * The key FLEET_ROLES is "on" or "off".  Without it, the fleet is older than the roles, and nothing
- * is changed.  Several servers may run at once.  Threads: the main thread. */
+ * Every fleet gets the policy.  The key FLEET_ROLES is "on" or "off".  Without it, the fleet is
+ * older than the roles, and no role is changed.  Several servers may run at once.
+ * Threads: the main thread. */
 #ifndef SYNC_FLEET_SERVICE_FLEET_ROLES_H
 #define SYNC_FLEET_SERVICE_FLEET_ROLES_H
 
@@ -11,8 +12,8 @@
 
 /* Begins as zeroed memory, and needs no release. */
 struct fleet_roles {
-	uint32_t installed, aggregated; /* the checksum of the inputs when that step last ran */
-	bool is_granting;
+	uint32_t installed, probed; /* the checksum of the inputs when that step last ran */
+	bool is_enforced;
 	bool is_failing;
 };
 
