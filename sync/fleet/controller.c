@@ -53,12 +53,9 @@ static void clear_caches(struct fleet_controller *controller)
 			control_free_site(controller,
 					  (struct tracked_site *)controller->sites.buckets[i]);
 	for (size_t i = 0; i < controller->objects.bucket_count; i++)
-		while (controller->objects.buckets[i]) {
-			struct table_node *node = controller->objects.buckets[i];
-
-			table_remove(&controller->objects, node);
-			free(node);
-		}
+		while (controller->objects.buckets[i])
+			control_free_object(controller,
+					    (struct live_object *)controller->objects.buckets[i]);
 	while (controller->placements) {
 		struct tracked_placement *placement = controller->placements;
 

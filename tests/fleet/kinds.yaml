@@ -112,14 +112,14 @@ samples:
       kind: RoleBinding
       roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: sample}
       subjects: [{kind: ServiceAccount, name: sample, namespace: sample}]
-    update: {subjects: [{kind: Group, name: sample}]}
+    update: {subjects: [{kind: Group, name: "system:nodes"}]}
     replace: {roleRef: {kind: ClusterRole}}
   - object:
       apiVersion: rbac.authorization.k8s.io/v1
       kind: ClusterRoleBinding
       roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: sample}
       subjects: [{kind: ServiceAccount, name: sample, namespace: sample}]
-    update: {subjects: [{kind: Group, name: sample}]}
+    update: {subjects: [{kind: Group, name: "system:nodes"}]}
 
   # --- storage and devices ---
   - object: {apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: sample.example.com}

@@ -22,6 +22,8 @@ struct live_object {
 	int64_t mod_revision;
 	uint64_t scan; /* the last scan that found the key */
 	struct bytes key;
+	struct bytes binding; /* the value if `member.binds_people`; a separate allocation */
+	bool is_withheld;     /* The last survey has left people out of the binding. */
 };
 
 struct cached_revision {
@@ -54,9 +56,10 @@ struct tracked_placement {
 	bool is_verified;	/* a scan since the last change has found no other change */
 	int64_t recheck_ms;	/* when spec.recheck was read as Requested */
 	bool is_rechecked; /* the quiet period has passed since then, and a scan has followed it */
-	char live[REVISION_NAME_BYTES];
+	char live[REVISION_NAME_BYTES]; /* this and the count leave out what is withheld */
 	size_t live_count;
-	bool has_orphaning; /* an orphaning deletion has not been recorded yet */
+	bool has_current_objects; /* With nothing withheld, they are the current revision. */
+	bool has_orphaning;	  /* an orphaning deletion has not been recorded yet */
 	char refusal[FLEET_MESSAGE_BYTES];
 	char warning[FLEET_MESSAGE_BYTES]; /* about objects that the sync rules exclude */
 	struct image_warning image_warning;
@@ -137,6 +140,7 @@ struct live_object *control_find_object(const struct fleet_controller *controlle
 					struct bytes key);
 struct tracked_placement *control_find_placement(const struct fleet_controller *controller,
 						 struct bytes name);
+void control_free_object(struct fleet_controller *controller, struct live_object *object);
 /* The key is without FLEET_KEYS. */
 void control_note_key(struct fleet_controller *controller, struct bytes key);
 /* Reads the stale keys at a revision of the store, or at the newest for 0. */
@@ -154,6 +158,11 @@ void control_finish_deletions(struct fleet_controller *controller);
 
 /* --- control_release.c: from live objects to the current revision ----------------------------- */
 
+/* What the next revision has of an object with `member.binds_people`: the binding without the
+ * people that are new since the current revision.  Empty if it has nothing. */
+struct bytes control_releasable_binding(struct fleet_controller *controller, struct workspace *work,
+					struct tracked_placement *placement,
+					const struct live_object *object);
 void control_survey(struct fleet_controller *controller, struct tracked_placement *placement);
 void control_release(struct fleet_controller *controller, struct tracked_placement *placement);
 

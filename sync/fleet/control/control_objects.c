@@ -43,7 +43,8 @@ static bool has_released(struct fleet_controller *controller, struct tracked_pla
 }
 
 /* An object changes hands with the releases, which follow its label later or never.  The label
- * decides only if two current revisions have the object, or if it is about to be pruned. */
+ * decides only if two current revisions have the object, or if it is about to be pruned.  A
+ * binding of people is pruned anyway, because it is new to the other Placement, and so withheld. */
 bool control_is_foreign(struct fleet_controller *controller,
 			const struct tracked_placement *placement, const struct site_change *change)
 {
@@ -53,8 +54,8 @@ bool control_is_foreign(struct fleet_controller *controller,
 	for (struct tracked_placement *other = controller->placements; other; other = other->next)
 		if (has_released(controller, other, change->key))
 			*(other == placement ? &is_ours : &is_theirs) = true;
-	if (is_ours == is_theirs && (is_ours || !change->after.size) && object &&
-	    object->member.placement[0])
+	if (is_ours == is_theirs && object && object->member.placement[0] &&
+	    (is_ours || (!change->after.size && !object->member.binds_people)))
 		return strcmp(object->member.placement, placement->name) != 0;
 	return is_theirs;
 }
@@ -102,6 +103,23 @@ static void set_member(struct fleet_controller *controller, struct live_object *
 	object->member = *member;
 }
 
+static void keep_binding(struct fleet_controller *controller, struct live_object *object,
+			 struct bytes value)
+{
+	void *copy = value.size ? allocate(controller, value.size) : NULL;
+
+	free((void *)object->binding.data);
+	object->binding = copy ? bytes_of(memcpy(copy, value.data, value.size), value.size)
+			       : (struct bytes){0};
+}
+
+void control_free_object(struct fleet_controller *controller, struct live_object *object)
+{
+	table_remove(&controller->objects, &object->node);
+	free((void *)object->binding.data);
+	free(object);
+}
+
 static void take_object(struct fleet_controller *controller, struct workspace *work,
 			struct bytes key, const struct kv *kv)
 {
@@ -124,10 +142,9 @@ static void take_object(struct fleet_controller *controller, struct workspace *w
 	member.warning = object->member.warning;
 	set_member(controller, object, &member);
 	object->mod_revision = kv->mod_revision;
-	if (!kv->mod_revision) {
-		table_remove(&controller->objects, &object->node);
-		free(object);
-	}
+	keep_binding(controller, object, member.binds_people ? kv->value : BYTES_LITERAL(""));
+	if (!kv->mod_revision)
+		control_free_object(controller, object);
 }
 
 static struct tracked_placement *track_placement(struct fleet_controller *controller,
@@ -194,6 +211,11 @@ static void take_rollout(struct fleet_controller *controller, struct bytes name,
 	}
 	/* Another controller may have released objects that the watch has not reported here. */
 	placement->is_verified &= rollout.sequence == placement->rollout.sequence;
+	/* The survey compares the bindings with the current revision. */
+	if (strcmp(rollout.current, placement->rollout.current) != 0) {
+		placement->needs_survey = true;
+		placement->is_verified = false;
+	}
 	if (rollout_concerns_sites(&placement->rollout, &rollout))
 		control_queue_sites_of(controller, placement, false);
 	if (rollout.has_whole_releases != placement->rollout.has_whole_releases ||

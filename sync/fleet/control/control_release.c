@@ -10,12 +10,63 @@
 #include "sync/fleet/helm/hook_steps.h"
 #include "sync/fleet/mistakes.h"
 #include "sync/fleet/objects/object_kind.h"
+#include "sync/fleet/objects/site_access.h"
 #include "sync/fleet/plan/rollback.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
 #define RELEASE_PAUSE_MS 1000
+
+struct bytes control_releasable_binding(struct fleet_controller *controller, struct workspace *work,
+					struct tracked_placement *placement,
+					const struct live_object *object)
+{
+	const struct fleet_revision *current =
+		control_revision(controller, placement, placement->rollout.current);
+	const struct revision_object *released =
+		current ? revision_find(current, object->key) : NULL;
+
+	assert(object->member.binds_people);
+	/* A lost revision is stored again if the objects still have its name. */
+	if (current ? released && released->hash == object->member.hash
+		    : placement->has_current_objects)
+		return object->binding;
+	return site_access_limit(work, object->key, object->binding,
+				 released ? released->value : BYTES_LITERAL(""));
+}
+
+/* Corrects the count and the sum of the hashes for the people who are withheld. */
+static void survey_binding(struct fleet_controller *controller, struct tracked_placement *placement,
+			   struct live_object *object, uint64_t *sum)
+{
+	struct workspace work;
+	struct bytes value;
+
+	workspace_init(&work);
+	value = control_releasable_binding(controller, &work, placement, object);
+	object->is_withheld = value.data != object->binding.data;
+	*sum -= object->member.hash;
+	if (value.size)
+		*sum += member_hash_of_value(&work, object->key, value);
+	else
+		placement->live_count--;
+	controller->has_failed |= work.failed;
+	placement->needs_survey |= controller->has_failed;
+	workspace_fini(&work);
+}
+
+static void name_objects(struct fleet_controller *controller, struct tracked_placement *placement,
+			 uint64_t sum)
+{
+	revision_name(sum, placement->live);
+	placement->has_current_objects = !strcmp(placement->live, placement->rollout.current);
+	CONTROL_EACH(&controller->objects, struct live_object, object)
+	if (object->member.binds_people && !object->member.is_terminating &&
+	    !strcmp(object->member.placement, placement->name))
+		survey_binding(controller, placement, object, &sum);
+	revision_name(sum, placement->live);
+}
 
 void control_survey(struct fleet_controller *controller, struct tracked_placement *placement)
 {
@@ -42,7 +93,7 @@ void control_survey(struct fleet_controller *controller, struct tracked_placemen
 		    (!refused || bytes_compare(object->key, refused->key) < 0))
 			refused = object;
 	}
-	revision_name(sum, placement->live);
+	name_objects(controller, placement, sum);
 	control_find_warning(controller, placement);
 	placement->refusal[0] = 0;
 	if (refused)

@@ -152,6 +152,15 @@ struct bytes control_released_version(struct fleet_controller *controller,
 
 /* --- saving ----------------------------------------------------------------------------------- */
 
+static struct bytes read_live(struct fleet_controller *controller, struct workspace *work,
+			      const struct live_object *object, int64_t store_revision)
+{
+	struct bytes key = control_object_key(work, object->key);
+	const struct kv *kv = control_get(controller, work, &key, 1, store_revision);
+
+	return kv ? kv->value : BYTES_LITERAL("");
+}
+
 /* Empty if the objects are too large, or if a read failed. */
 static struct bytes encode_live(struct fleet_controller *controller, struct workspace *work,
 				struct tracked_placement *placement, int64_t store_revision)
@@ -160,16 +169,22 @@ static struct bytes encode_live(struct fleet_controller *controller, struct work
 	size_t count = 0, bytes = 0;
 
 	CONTROL_EACH(&controller->objects, struct live_object, object)
-	if (list && count < placement->live_count && !object->member.is_terminating &&
-	    !strcmp(object->member.placement, placement->name))
-		list[count++] = control_object_key(work, object->key);
-	for (size_t i = 0; i < count && bytes <= REVISION_BYTES_MAX; i++) {
-		const struct kv *kv = control_get(controller, work, &list[i], 1, store_revision);
+	{
+		struct bytes value;
 
-		if (!kv || !slice_skip(&list[i], FLEET_OBJECTS))
+		if (!list || count == placement->live_count || bytes > REVISION_BYTES_MAX ||
+		    object->member.is_terminating ||
+		    strcmp(object->member.placement, placement->name) != 0)
+			continue;
+		value = object->member.binds_people
+				? control_releasable_binding(controller, work, placement, object)
+				: read_live(controller, work, object, store_revision);
+		if (controller->has_failed)
 			return BYTES_LITERAL("");
-		list[i] = revision_encode_object(work, list[i], kv->value);
-		bytes += list[i].size;
+		if (!value.size)
+			continue;
+		list[count] = revision_encode_object(work, object->key, value);
+		bytes += list[count++].size;
 	}
 	if (bytes <= REVISION_BYTES_MAX)
 		return workspace_join(work, list, count);

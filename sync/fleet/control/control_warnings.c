@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* control_warnings.c - names the objects of the fleet apiserver that no site gets, and the
- * delivered bindings that name people. */
+ * bindings that name people without the annotation for that. */
 #include "sync/fleet/control/control.h"
 
 #define WARNING_KEYS_MAX 8 /* for each cause; fewer if the message would be too long */
+#define BINDING_REMEDY \
+	". Give such a binding the annotation " SITE_ACCESS_ANNOTATION "=true, or the label " \
+	PLACEMENT_LABEL "=none"
 
 static const struct {
 	const char *cause, *remedy;
 } texts[OMISSIONS] = {
-	[OMISSION_NONE] = {"Users or groups get rights at the sites through",
-			   ". Label such a binding " PLACEMENT_LABEL
-			   "=none, or confirm it with the annotation " SITE_ACCESS_ANNOTATION
-			   "=true"},
+	[OMISSION_NONE] = {"Users or groups get rights at the sites through", BINDING_REMEDY},
+	[OMISSION_PEOPLE] = {"The sites do not get the new users or groups of", BINDING_REMEDY},
 	[OMISSION_NOT_ADOPTED] = {"Set spec.adoptReleases to true to deliver", ""},
 	[OMISSION_API_SERVICE] =
 		{"An APIService needs a service and a group that is not built in, which excludes",
@@ -78,9 +79,10 @@ void control_find_warning(const struct fleet_controller *controller,
 		if (warning->omission == OMISSION_UNPLACED ||
 		    (warning->omission && !strcmp(warning->placement, placement->name)))
 			add_key(&omitted[warning->omission], object->key);
-		if (object->member.binds_people &&
+		if (object->member.binds_people && !object->member.is_terminating &&
 		    !strcmp(object->member.placement, placement->name))
-			add_key(&omitted[OMISSION_NONE], object->key);
+			add_key(&omitted[object->is_withheld ? OMISSION_PEOPLE : OMISSION_NONE],
+				object->key);
 	}
 	workspace_init(&work);
 	do

@@ -7,6 +7,7 @@
 #include "sync/fleet/objects/api_service.h"
 #include "sync/fleet/objects/object_kind.h"
 #include "sync/fleet/objects/object_rules.h"
+#include "sync/fleet/objects/site_access.h"
 #include "sync/fleet/plan/site_fields.h"
 #include "sync/kube/upgrade_definition.h"
 
@@ -45,6 +46,14 @@ uint64_t member_hash(struct workspace *work, struct bytes key, const struct stor
 	for (size_t i = 0; i < sizeof(digest); i++)
 		hash = hash << 8 | digest[i];
 	return hash;
+}
+
+uint64_t member_hash_of_value(struct workspace *work, struct bytes key, struct bytes value)
+{
+	struct stored_object object;
+
+	stored_open(work, value, &object);
+	return member_hash(work, key, &object);
 }
 
 static bool has_finalizer(const struct stored_object *object, const char *name)
@@ -159,31 +168,13 @@ static bool has_custom_finalizer(const struct stored_object *object)
 	return false;
 }
 
-static bool is_person(const json_t *subject)
-{
-	struct bytes name = bytes_of_string(object_json_text(subject, "name"));
-
-	return !object_json_is(subject, "kind", "ServiceAccount") &&
-	       (!key_starts_with(name, "system:") || slice_is(name, "system:authenticated"));
-}
-
 static bool binds_people(struct workspace *work, struct bytes key,
 			 const struct stored_object *object)
 {
-	const json_t *subjects;
-	bool has_person = false;
-	json_t *binding;
-
-	if ((!key_starts_with(key, "rolebindings/") &&
-	     !key_starts_with(key, "clusterrolebindings/")) ||
-	    slice_is(stored_entry(work, object, "annotations", SITE_ACCESS_ANNOTATION), "true"))
-		return false;
-	binding = stored_json(object->value);
-	subjects = json_object_get(binding, "subjects");
-	for (size_t i = 0; i < json_array_size(subjects); i++)
-		has_person |= is_person(json_array_get(subjects, i));
-	json_decref(binding);
-	return has_person;
+	return !slice_is(stored_entry(work, object, "annotations", SITE_ACCESS_ANNOTATION),
+			 "true") &&
+	       site_access_limit(work, key, object->value, BYTES_LITERAL("")).data !=
+		       object->value.data;
 }
 
 static bool is_in_excluded_namespace(struct workspace *work, const struct rules *rules,

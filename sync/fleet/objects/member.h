@@ -9,6 +9,7 @@
 /* Why no site gets an object. */
 enum member_omission {
 	OMISSION_NONE,
+	OMISSION_PEOPLE, /* it is a binding with new people; its other subjects are delivered */
 	OMISSION_NOT_ADOPTED, /* its Placement needs spec.adoptReleases */
 	OMISSION_API_SERVICE, /* it is an APIService that no site may get */
 	OMISSION_RULES,
@@ -30,13 +31,13 @@ struct fleet_member {
 	bool is_terminating;
 	bool is_orphaning;	   /* it is being deleted with --cascade=orphan */
 	bool has_custom_finalizer; /* one that is not Kubernetes' own */
+	bool binds_people;	   /* see site_access.h; false with SITE_ACCESS_ANNOTATION */
 	const char *refusal;	   /* why no revision may contain it, or NULL; a static text */
 
 	/* For adoption and warnings. */
 	bool is_candidate; /* a user has created it, and has not labeled it none */
 	bool has_label;
-	bool binds_people; /* a binding of users or groups, without SITE_ACCESS_ANNOTATION */
-	bool is_of_flux;   /* it is part of an installation of Flux, which may be for the fleet */
+	bool is_of_flux; /* it is part of an installation of Flux, which may be for the fleet */
 	bool is_unmarked_api_service;  /* it may be delivered, but lacks the annotation for that */
 	enum member_omission omission; /* that applies in any Placement */
 	struct helm_object helm;
@@ -52,5 +53,6 @@ void revision_classify(struct workspace *work, const struct rules *rules, struct
 struct bytes member_placement(struct workspace *work, struct bytes key,
 			      const struct stored_object *object);
 uint64_t member_hash(struct workspace *work, struct bytes key, const struct stored_object *object);
+uint64_t member_hash_of_value(struct workspace *work, struct bytes key, struct bytes value);
 
 #endif

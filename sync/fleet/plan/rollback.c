@@ -5,6 +5,7 @@
 #include "sync/fleet/merge/object_merge.h"
 #include "sync/fleet/merge/object_update.h"
 #include "sync/fleet/mistakes.h"
+#include "sync/fleet/objects/site_access.h"
 
 static bool mounts_writable(const json_t *containers, const char *volume)
 {
@@ -159,6 +160,22 @@ bool rollback_has_same_workloads(const struct fleet_revision *a, const struct fl
 	return sum_of_workloads(a) == sum_of_workloads(b);
 }
 
+/* A person whom the failed revision has removed from a binding does not return. */
+static void restore(struct workspace *work, struct fleet_revision *revision,
+		    struct revision_object object, const struct fleet_revision *failed)
+{
+	const struct revision_object *later = revision_find(failed, object.key);
+	struct bytes value = site_access_limit(work, object.key, object.value,
+					       later ? later->value : BYTES_LITERAL(""));
+
+	if (!value.size)
+		return;
+	if (value.data != object.value.data)
+		object.hash = member_hash_of_value(work, object.key, value);
+	object.value = value;
+	revision_add(revision, &object);
+}
+
 struct fleet_revision rollback_revision(struct workspace *work, const struct fleet_revision *good,
 					const struct fleet_revision *failed)
 {
@@ -166,7 +183,7 @@ struct fleet_revision rollback_revision(struct workspace *work, const struct fle
 
 	for (size_t i = 0; i < good->count; i++)
 		if (is_restored(&good->objects[i]))
-			revision_add(&revision, &good->objects[i]);
+			restore(work, &revision, good->objects[i], failed);
 	for (size_t i = 0; i < failed->count; i++)
 		if (!is_restored(revision_find(good, failed->objects[i].key)))
 			revision_add(&revision, &failed->objects[i]);

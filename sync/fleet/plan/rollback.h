@@ -20,7 +20,8 @@ const struct revision_object *rollback_find_preparation(const struct fleet_revis
 /* Whether both revisions have the same workloads, apart from those that run once. */
 bool rollback_has_same_workloads(const struct fleet_revision *a, const struct fleet_revision *b);
 /* `good`, and the objects that only `failed` has, so that nothing is deleted.  It brings back no
- * Job or Pod, because those would run again.  The result is fit only for revision_encode(). */
+ * Job or Pod, because those would run again, and no person whom `failed` has removed from a
+ * binding.  The result is fit only for revision_encode(). */
 struct fleet_revision rollback_revision(struct workspace *work, const struct fleet_revision *good,
 					const struct fleet_revision *failed);
 

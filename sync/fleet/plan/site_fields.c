@@ -147,10 +147,37 @@ const char *site_fields_refusal(struct workspace *work, const struct stored_obje
 	return refusal;
 }
 
-void site_fields_names(struct workspace *work, struct bytes value, json_t *names)
+json_t *site_fields_read(struct workspace *work, struct bytes value)
 {
 	struct stored_object object;
-	json_t *fields = open_annotation(work, value, SITE_FIELDS_ANNOTATION, &object);
+
+	return open_annotation(work, value, SITE_FIELDS_ANNOTATION, &object);
+}
+
+static struct bytes annotate(struct workspace *work, const struct stored_object *object,
+			     const char *name, struct bytes text)
+{
+	struct stored_edit edit = stored_edit_copy(work, object);
+
+	stored_edit_annotate(&edit, name,
+			     object->type.format == OBJECT_JSON ? string_field_escape(work, text)
+								: text);
+	return stored_edit_finish(&edit);
+}
+
+struct bytes site_fields_write(struct workspace *work, struct bytes value, const json_t *fields)
+{
+	struct stored_object object;
+
+	stored_open(work, value, &object);
+	return annotate(work, &object, SITE_FIELDS_ANNOTATION,
+			json_object_size(fields) ? stored_json_print(work, fields)
+						 : BYTES_LITERAL(""));
+}
+
+void site_fields_names(struct workspace *work, struct bytes value, json_t *names)
+{
+	json_t *fields = site_fields_read(work, value);
 
 	for (void *at = json_object_iter(fields); at; at = json_object_iter_next(fields, at)) {
 		const char *name = json_string_value(json_object_iter_value(at));
@@ -197,7 +224,6 @@ static struct bytes render(struct workspace *work, const struct stored_object *o
 {
 	const char *refusal = check_fields(object, fields);
 	struct stored_object result;
-	struct stored_edit edit;
 	struct bytes record;
 
 	if (refusal) {
@@ -211,11 +237,7 @@ static struct bytes render(struct workspace *work, const struct stored_object *o
 		message_set(ret_message, NO_STRING);
 		return BYTES_LITERAL("");
 	}
-	if (object->type.format == OBJECT_JSON)
-		record = string_field_escape(work, record);
-	edit = stored_edit_copy(work, &result);
-	stored_edit_annotate(&edit, SITE_FIELDS_RECORD, record);
-	return stored_edit_finish(&edit);
+	return annotate(work, &result, SITE_FIELDS_RECORD, record);
 }
 
 struct bytes site_fields_render(struct workspace *work, struct bytes value, const json_t *values,

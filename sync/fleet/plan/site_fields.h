@@ -17,6 +17,10 @@
 
 /* Static text that says why the annotation is not acceptable, or NULL. */
 const char *site_fields_refusal(struct workspace *work, const struct stored_object *object);
+/* The annotation, which the caller releases.  NULL if it is absent. */
+json_t *site_fields_read(struct workspace *work, struct bytes value);
+/* Replaces the annotation, or removes it if there are no fields. */
+struct bytes site_fields_write(struct workspace *work, struct bytes value, const json_t *fields);
 /* Adds the names of the values that the object uses to the JSON object `names`, as keys. */
 void site_fields_names(struct workspace *work, struct bytes value, json_t *names);
 /* `values` maps names to strings, and includes SITE_NAME.  Returns `value` itself if it has no site

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 #
-# run.sh [standard] [teams] [people] [upgrade] : the roles and the admission policy at a real fleet API server.
+# run.sh [standard] [teams] [people] [upgrade] [bindings] : the roles and the admission policy at a real fleet API server.
 # `people` adds Helm and a site with a real control plane. `upgrade` starts with the data of release 0.5.0, which had
-# no roles, and emulates the oldest version of Kubernetes.
+# no roles, and emulates the oldest version of Kubernetes. `bindings` starts with bindings that the last release has
+# delivered.
 # Ends with "N passed, N failed"; exit 77 = the programs cannot be built here.
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
@@ -131,8 +132,18 @@ check_policy() {
 	check "or delete it" policy_refuses "$foreign" "${wide[@]}" delete --raw '/apis/apps/v1/namespaces/ours/deployments'
 	check "or delete kedge's Service" policy_refuses 'this Service' "${wide[@]}" -n kube-system delete service kedge-commands "$dry"
 	check "the deployer binds a person" "${wide[@]}" create rolebinding self --clusterrole admin --user wide
-	check "but cannot end the warning" policy_refuses 'the annotation' \
+	check "but cannot deliver the binding" policy_refuses 'the annotation' \
 		"${wide[@]}" annotate rolebinding self kedge.dev/site-access=true "$dry"
+	check "the administrator can" fleet -n ours annotate rolebinding self kedge.dev/site-access=true
+	check "the deployer still labels it" "${wide[@]}" label rolebinding self version=2
+	check "but adds nobody" policy_refuses 'the annotation' "${wide[@]}" set subject rolebinding self --user eve "$dry"
+	check "also not with a site field" policy_refuses 'the annotation' \
+		"${wide[@]}" annotate rolebinding self 'kedge.dev/site-fields={"/subjects/0/name":"A"}' "$dry"
+	check "the administrator adds a person" fleet -n ours set subject rolebinding self --user eve
+	for name in first last; do
+		check "the deployer removes the $name person" \
+			"${wide[@]}" patch rolebinding self --type json -p '[{"op":"remove","path":"/subjects/0"}]'
+	done
 	check "a role has the verb use" cluster_role use '' \
 		'[{apiGroups: [kedge.dev], resources: [placements], resourceNames: [theirs], verbs: [use]}]'
 	check "it is bound" hub_only clusterrolebinding use --clusterrole use --user wide
@@ -160,7 +171,8 @@ test_people() {
 	check "the deployer upgrades with a hook, and waits" helm_as deployer --set version=3,job=true --wait --timeout 240s
 	check "the site has run the hook" at_site berlin -n till get job migrate
 	check "a binding names people" fleet -n till create rolebinding staff --clusterrole view --group staff
-	check "the status warns" eventually till_status_holds '(.warning | test("rights at the sites[^.]*till/staff"))'
+	check "the status names it" eventually till_status_holds '(.warning | test("do not get[^.]*till/staff"))'
+	check "it gets the annotation" fleet -n till annotate rolebinding staff kedge.dev/site-access=true
 	check "the binding is delivered" eventually at_site berlin -n till get rolebinding staff
 	check "the grants, roles and policy of the hub are not" omits '/till-|/kedge' at_site berlin get -A -o name \
 		rolebindings,clusterrolebindings,clusterroles,validatingadmissionpolicies,validatingadmissionpolicybindings
@@ -179,6 +191,8 @@ await_round() { # NAME: the loop that updates the roles also creates the Site ob
 	eventually fleet get site "$1"
 }
 
+is_separated() { policy_refuses "$foreign" create_map pipeline shop 'labels: {kedge.dev/placement: theirs}'; }
+
 test_upgrade() {
 	local new=$kedge old last oldest
 	old=$("$root/tests/upgrade/build.sh" 0.5.0) || exit $?
@@ -194,7 +208,12 @@ test_upgrade() {
 	restart "$new"
 	check "the new release runs" await_round first
 	check "an upgrade grants nothing" may_not view -n shop list deployments
-	check "and adds no policy" prints_nothing own_objects -o name
+	check "and adds no role" omits clusterrole own_objects -o name
+	check "a pipeline has a role of its own" cluster_role maps '' '[{apiGroups: [""], resources: [configmaps], verbs: [create]}]'
+	check "in one namespace" hub_only rolebinding pipeline -n shop --clusterrole maps --user pipeline
+	check "where it writes" eventually create_map pipeline shop ''
+	check "the policy keeps it out of other Placements" eventually is_separated
+	check "but not the administrator" fleet -n shop label rolebinding pipeline kedge.dev/placement=theirs --overwrite "$dry"
 
 	restart "$new" --roles on --kube-apiserver-arg disable-admission-plugins=ValidatingAdmissionPolicy
 	check "a policy without effect is reported" eventually grep 'does not enforce' "$work/fleet/log"
@@ -218,18 +237,57 @@ test_upgrade() {
 	background second "$kedge" fleet serve --dir "$work/second/pki" --address "127.0.0.1:$(free_port)" \
 		--service-cluster-ip-range 10.0.0.128/25 --emulated-version "$oldest" --roles off
 	check "a second server turns the roles off" is_ready second
-	check "kedge's objects disappear" eventually prints_nothing own_objects -o name
+	check "kedge's roles disappear" eventually omits clusterrole own_objects -o name
 	check "the first server continues" await_round later
 	check "the standard roles are empty again" eventually omits verbs: fleet get clusterrole view edit admin -o yaml
+	check "the policy stays" is_separated
 }
 
-[ $# -gt 0 ] || set -- standard teams people upgrade
+subjects_at() { at_site "$1" -n shop get "$2" -o 'jsonpath={.subjects[*].name}'; } # SITE KIND/NAME
+shop_warns() { fleet get placement shop -o json | holds ".status | .phase == \"Complete\" and (.warning | test(\"$1\"))"; }
+
+test_bindings() {
+	local new=$kedge oldest revision staff=rolebinding/staff
+	oldest=1.$(kube-apiserver --version | cut -d . -f 2)
+	kedge=$("$root/tests/upgrade/build.sh") || exit $?
+	sites_stop
+	rm -rf "${work:?}"/*
+	fleet_hub_start
+	fleet_serve_start
+	fleet_site_start berlin
+	check "a namespace is created" fleet create namespace shop
+	check "a binding names people" fleet -n shop create rolebinding staff --clusterrole view --user ann --user bob
+	check "a Placement is created" create_placement_as admin shop '{siteSelector: {}}'
+	check "the last release delivers the binding" eventually prints 'ann bob' subjects_at berlin $staff
+	revision=$(fleet get placement shop -o 'jsonpath={.status.revision}')
+
+	restart "$new"
+	check "a person is added" fleet -n shop set subject $staff --group guests
+	check "and a new binding" fleet -n shop create rolebinding owners --clusterrole admin --user eve
+	check "the status names both" eventually shop_warns 'do not get[^.]*shop/owners, rolebindings/shop/staff'
+	check "and has the same revision" prints "$revision" fleet get placement shop -o 'jsonpath={.status.revision}'
+	fleet_site_start oslo
+	check "a new site gets the existing people" eventually prints 'ann bob' subjects_at oslo $staff
+	check "one edit removes a person and adds another" fleet -n shop patch $staff --type json \
+		-p '[{"op":"replace","path":"/subjects/0/name","value":"eve"}]'
+	check "only the removal arrives" eventually prints bob subjects_at berlin $staff
+	check "the binding is created again with another role" fleet replace --force -f - \
+		<<<"$(fleet -n shop create rolebinding staff --clusterrole admin --user bob --dry-run=client -o yaml)"
+	check "its people lose the old role and do not get the new one" eventually prints '' subjects_at berlin $staff
+	check "the new binding has not arrived" ends_with 1 NotFound subjects_at berlin rolebinding/owners
+	check "both get the annotation" fleet -n shop annotate $staff rolebinding/owners kedge.dev/site-access=true
+	check "then the person arrives" eventually prints bob subjects_at oslo $staff
+	check "and the new binding" eventually prints eve subjects_at oslo rolebinding/owners
+}
+
+[ $# -gt 0 ] || set -- standard teams people upgrade bindings
 for part; do
 	case $part in
 	standard) test_standard ;;
 	teams) test_teams ;;
 	people) test_people ;;
 	upgrade) test_upgrade ;;
+	bindings) test_bindings ;;
 	*) die "there is no part $part" ;;
 	esac
 done

@@ -261,29 +261,6 @@ static void a_placed_hook_that_helm_did_not_write_ignores_other_teams(void **sta
 	assert_hook(JOB, "");
 }
 
-static void a_binding_of_people_is_delivered_with_a_warning(void **state)
-{
-	const char *people = "'subjects':[{'kind':'Group','name':'oidc:shop'}]";
-
-	(void)state;
-	put_placement("team", "");
-	put("rolebindings/shop/programs", "RoleBinding", "",
-	    "'subjects':[{'kind':'ServiceAccount','name':'a'},{'kind':'Group','name':'system:nodes'"
-	    "}]");
-	put("rolebindings/shop/hub", "RoleBinding", LABEL("none"), people);
-	put("rolebindings/shop/meant", "RoleBinding",
-	    "'annotations':{'kedge.dev/site-access':'true'},", people);
-	hub_run(10);
-	assert_string_equal(warning_of("shop"), "");
-	put("rolebindings/shop/people", "RoleBinding", "", people);
-	put("clusterrolebindings/all", "ClusterRoleBinding", OF_SHOP,
-	    "'subjects':[{'kind':'Group','name':'system:authenticated'}]");
-	hub_run(10);
-	assert_contains(warning_of("shop"), "clusterrolebindings/all, rolebindings/shop/people.");
-	assert_string_equal(warning_of("team"), "");
-	assert_true(hub_get(BERLIN "rolebindings/shop/people").size);
-}
-
 static void a_role_of_kedge_is_not_delivered_even_with_a_label(void **state)
 {
 	(void)state;
@@ -476,7 +453,6 @@ int main(void)
 		WITH_HUB(hooks_are_matched_with_the_record),
 		WITH_HUB(the_record_of_another_team_does_not_withdraw_a_hook),
 		WITH_HUB(a_placed_hook_that_helm_did_not_write_ignores_other_teams),
-		WITH_HUB(a_binding_of_people_is_delivered_with_a_warning),
 		WITH_HUB(a_role_of_kedge_is_not_delivered_even_with_a_label),
 		WITH_HUB(a_hook_that_only_the_scan_finds_is_in_the_same_revision),
 		WITH_HUB(a_hook_is_not_abandoned_because_the_watch_lags),
