@@ -95,11 +95,18 @@ spec:
       message: this Role may allow acting as a ServiceAccount, so you need the verb "escalate" to change or delete it
       reason: Forbidden
 
-    # This annotation ends the warning about a binding with which people can change sites through their twins.
+    # This annotation delivers people, who can then change sites through their twins. Anybody may change such a binding
+    # without adding a subject. Site fields refer to subjects by their position.
     - expression: >-
         object == null || object.?metadata.?annotations[?'kedge.dev/site-access'].orValue('') == '' ||
-        variables.rights.name(variables.home).check('use').allowed()
-      message: the annotation kedge.dev/site-access needs the verb "use" on the Placement
+        variables.rights.name(variables.home).check('use').allowed() ||
+        (oldObject != null && ['kedge.dev/site-access', 'kedge.dev/site-fields'].all(key,
+        oldObject.metadata.?annotations[?key] == object.metadata.?annotations[?key]) &&
+        (object.?subjects == oldObject.?subjects || (!('kedge.dev/site-fields' in object.metadata.annotations) &&
+        object.?subjects.orValue([]).all(subject, subject in oldObject.?subjects.orValue([])))))
+      message: >-
+        the annotation kedge.dev/site-access needs the verb "use" on the Placement, and so does a new subject in a
+        binding that has it
       reason: Forbidden
 
     - expression: >-
