@@ -76,7 +76,7 @@ def application(case, webhook):
         "deployments": deployment("web", "web"), "services": service, "plans": manifest("Plan", "example.com/v1", "a"),
         "secrets": manifest("Secret", "v1", "web", data={"key": "AAE="}),
         "roles": manifest("Role", "rbac.authorization.k8s.io/v1", "a role?"),
-        "pods": manifest("Pod", "v1", "tool", spec=pod_spec("tool")),
+        "pods": manifest("Pod", "v1", "tool", spec=pod_spec("tool") | {"nodeSelector": {"no": "node"}}),
         "jobs": manifest("Job", "batch/v1", "once", spec={
             "template": {"spec": pod_spec("once") | {"restartPolicy": "Never"}}})}
     case.twin.apply(plans)

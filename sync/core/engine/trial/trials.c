@@ -25,10 +25,13 @@
 	BYTES_LITERAL("kedge tries the change later, because the site's API server or its "        \
 		      "webhooks answer slowly")
 
+/* Each rank has batches of its own.  Pods thus meet the webhooks that were held with them. */
+enum trial_rank { TRIAL_RANK_CONTAINER, TRIAL_RANK_OTHER, TRIAL_RANK_POD };
+
 struct trial_item {
 	struct bytes key;
 	int64_t revision;
-	bool is_pod;
+	enum trial_rank rank;
 	bool has_failed;
 };
 
@@ -64,6 +67,16 @@ struct queue_filling {
 	bool lacks_memory;
 };
 
+static enum trial_rank rank_of(const struct scope *scope, struct bytes key)
+{
+	const struct bytes resource = scope_key(scope, key).resource;
+
+	if (slice_is(resource, "namespaces") ||
+	    slice_is(resource, "apiextensions.k8s.io/customresourcedefinitions"))
+		return TRIAL_RANK_CONTAINER;
+	return slice_is(resource, "pods") ? TRIAL_RANK_POD : TRIAL_RANK_OTHER;
+}
+
 static bool add_item(void *context, struct bytes key, struct bytes record)
 {
 	struct queue_filling *filling = context;
@@ -79,18 +92,16 @@ static bool add_item(void *context, struct bytes key, struct bytes record)
 				!arena_copy(&queue->arena, key, &key);
 	if (!filling->lacks_memory)
 		queue->items[queue->count++] = (struct trial_item){
-			key, held.revision,
-			.is_pod = slice_is(scope_key(filling->scope, key).resource, "pods")};
+			key, held.revision, .rank = rank_of(filling->scope, key)};
 	return !filling->lacks_memory;
 }
 
-/* Pods come last, and in batches of their own, so that they meet the webhooks that were held. */
 static int compare_items(const void *left, const void *right)
 {
 	const struct trial_item *a = left, *b = right;
 
-	if (a->is_pod != b->is_pod)
-		return a->is_pod - b->is_pod;
+	if (a->rank != b->rank)
+		return a->rank < b->rank ? -1 : 1;
 	if (a->revision != b->revision)
 		return a->revision < b->revision ? -1 : 1;
 	return bytes_compare(a->key, b->key);
@@ -346,8 +357,7 @@ static enum err prepare_batch(struct job *job)
 		e = fill_queue(engine, queue);
 	while (!e && batch->count < MIN(BATCH_TRIALS_MAX, queue->count - queue->next) &&
 	       bytes < BATCH_BYTES &&
-	       queue->items[queue->next + batch->count].is_pod ==
-		       queue->items[queue->next].is_pod) {
+	       queue->items[queue->next + batch->count].rank == queue->items[queue->next].rank) {
 		struct trial *trial = &batch->trials[batch->count];
 
 		trial->key = queue->items[queue->next + batch->count++].key;
