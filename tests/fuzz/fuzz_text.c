@@ -16,6 +16,7 @@
 #include "shim/base/pasted.h"
 #include "shim/base/plain.h"
 #include "shim/base/problem_list.h"
+#include "shim/base/slice.h"
 #include "shim/pair/promotion/presence.h"
 #include "sync/core/rules/hub_limit.h"
 #include "sync/core/rules/internal.h"
@@ -24,7 +25,7 @@
 #include "sync/enrol/machine_name.h"
 #include "sync/fleet/records/window.h"
 #include "sync/fleet/service/command_route.h"
-#include "sync/fleet/service/twin_route.h"
+#include "sync/fleet/service/site_requests.h"
 #include "sync/fleet/service/zone_file.h"
 #include "sync/kube/service_ranges.h"
 #include "sync/twin/access/settings.h"
@@ -157,6 +158,24 @@ static void check_twin_head(struct bytes head)
 		forwarded.size -= strlen("Connection: close\r\n");
 	fuzz_must(forwarded.size + removed - head.size <= strlen("/"));
 	buffer_fini(&forwarded);
+}
+
+/* The first request is for the site, or is refused. */
+static void check_site_requests(struct bytes input)
+{
+	struct buffer out = BUFFER_INIT(16 * input.size + 256);
+	struct site_requests requests;
+	struct bytes rest;
+
+	fuzz_must(site_requests_init(&requests, "rome" TWIN_DOMAIN));
+	fuzz_must(site_requests_rewrite(&requests, input, &out));
+	rest = buffer_bytes(&out);
+	if (rest.size && !slice_is(rest, SITE_MALFORMED)) {
+		(void)slice_cut(&rest, ' ');
+		fuzz_must(slice_skip(&rest, TWIN_SITES "rome" TWIN_PROXY));
+	}
+	site_requests_fini(&requests);
+	buffer_fini(&out);
 }
 
 static bool declares(const struct request_type *type, const char *entry)
@@ -432,6 +451,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		{"unit", .of_bytes = check_k3s_unit},
 		{"saved", .of_json = check_saved_settings},
 		{"twin", .of_bytes = check_twin_head},
+		{"requests", .of_bytes = check_site_requests},
 		{"routes", .of_string = check_routes},
 		{"keyring", .of_bytes = check_keyring},
 		{"repository", .of_string = check_repository},

@@ -192,8 +192,9 @@ const struct command twin_commands[] = {
 		.argument = "SITE",
 		.summary = "Print a kubeconfig for a site's twin, based on yours for the fleet",
 		.details = "The kubeconfig has your credentials, and one context that is named "
-			   "after the site. The command needs kubectl, and contacts no server. The "
-			   "hub must run `kedge fleet serve` with --twins.",
+			   "after the site and leads only to its twin. The command needs kubectl, "
+			   "and contacts no server. The hub must run `kedge fleet serve` with "
+			   "--twins.",
 		.examples = "kedge fleet kubeconfig berlin > berlin.conf\n"
 			    "kubectl --kubeconfig berlin.conf get pods -A",
 		.flags = FLAGS(FLAG("--kubeconfig", "FILE",

@@ -10,6 +10,7 @@
 #include "sync/fleet/service/command_api.h"
 #include "sync/fleet/service/command_registration.h"
 #include "sync/fleet/service/controller_thread.h"
+#include "sync/fleet/service/fleet_port.h"
 #include "sync/fleet/service/fleet_roles.h"
 #include "sync/fleet/service/rollout_metrics.h"
 #include "sync/fleet/service/site_objects.h"
@@ -37,7 +38,8 @@ struct fleet_service {
 	struct fleet_roles roles;
 	struct command_registration commands;
 	struct twin_gateway gateway;
-	json_t *checksums; /* for site_objects_update() */
+	struct fleet_port *port; /* NULL: the API server listens at the address itself */
+	json_t *checksums;	 /* for site_objects_update() */
 	char problem[STORE_PROBLEM_BYTES];
 };
 
@@ -155,6 +157,8 @@ static int open_apis(struct fleet_service *fleet)
 
 	if (!status)
 		status = twin_gateway_open(&fleet->gateway, &fleet->server);
+	if (!status && fleet->gateway.pool)
+		status = fleet_port_open(&fleet->server, &fleet->settings.front, &fleet->port);
 	fleet->commands.serves_twins = fleet->gateway.pool;
 	fleet->settings.egress.next = &fleet->gateway.service;
 	return status;
@@ -227,6 +231,7 @@ int fleet_serve_run(const struct invocation *call)
 	rollout_metrics_stop(fleet.metrics);
 	controller_thread_stop(fleet.controller);
 	apiserver_close(&fleet.server);
+	fleet_port_close(fleet.port);
 	twin_gateway_close(&fleet.gateway);
 	command_api_close(&fleet.settings.egress);
 	json_decref(fleet.checksums);

@@ -47,7 +47,8 @@ static int read_context(const struct invocation *call, json_t **ret_config)
 }
 
 /* The context may already be that of another site.  The user keeps its name, so that kubectl can
- * merge the files of several sites. */
+ * merge the files of several sites.  The site is in both the path and the TLS server name, because
+ * a client may ignore one of them. */
 static bool point_to_site(json_t *config, const char *site)
 {
 	json_t *cluster = json_array_get(json_object_get(config, "clusters"), 0);
@@ -62,11 +63,22 @@ static bool point_to_site(json_t *config, const char *site)
 	       !json_object_set_new(
 		       json_object_get(cluster, "cluster"), "server",
 		       json_sprintf("%.*s" TWIN_SITES "%s" TWIN_PROXY, (int)size, server, site)) &&
+	       !json_object_set_new(json_object_get(cluster, "cluster"), "tls-server-name",
+				    json_sprintf("%s" TWIN_DOMAIN, site)) &&
 	       !json_object_set_new(cluster, "name", json_string(site)) &&
 	       !json_object_set_new(context, "name", json_string(site)) &&
 	       !json_object_set_new(json_object_get(context, "context"), "cluster",
 				    json_string(site)) &&
 	       !json_object_set_new(config, "current-context", json_string(site));
+}
+
+/* Only the certificate shows that the server confines the client to the site. */
+static bool skips_verification(const json_t *config)
+{
+	const json_t *cluster = json_array_get(json_object_get(config, "clusters"), 0);
+
+	return json_is_true(object_json_at(cluster, "cluster.insecure-skip-tls-verify")) ||
+	       !strncmp(object_json_text(cluster, "cluster.server"), "http:", strlen("http:"));
 }
 
 /* kubectl leaves the paths of a login program and a token relative to the file that names them. */
@@ -123,6 +135,11 @@ int fleet_kubeconfig_run(const struct invocation *call)
 	make_absolute(call, object_json_at(user, "user.tokenFile"));
 	if (strchr(object_json_text(user, "user.exec.command"), '/'))
 		make_absolute(call, object_json_at(user, "user.exec.command"));
+	if (!status && skips_verification(config))
+		status = verb_cannot("the context does not verify the server's certificate, so a "
+				     "request could reach all sites. Use https and the fleet's "
+				     "ca.crt, which works at any address.",
+				     "create a kubeconfig for %s", call->argument);
 	if (!status && !point_to_site(config, call->argument))
 		status = verb_cannot("kubectl has found no context with a server. Name the fleet's "
 				     "with --kubeconfig or --context.",

@@ -1,79 +1,99 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/fleet/service/tls_relay.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <openssl/err.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <sys/socket.h>
 
-struct relay_direction {
-	SSL *from, *to;
-	struct pollfd *from_socket, *to_socket;
-	bool has_ended; /* `from` sends nothing more */
-	bool is_broken; /* `to` accepts nothing more, so the bytes are discarded */
-	int size;
-	char bytes[SSL3_RT_MAX_PLAIN_LENGTH];
-};
-
-/* Returns false if the operation has failed for good. */
-static bool must_wait(const SSL *tls, int result, struct pollfd *socket)
+/* Returns false if the operation has succeeded, or has failed for good. */
+static bool must_wait(struct relay_side *side, int result, int event)
 {
-	int error = SSL_get_error(tls, result);
+	int error;
 
+	if (result > 0)
+		return false;
+	if (!side->tls) {
+		side->events |= event;
+		return result < 0 && errno == EAGAIN;
+	}
+	error = SSL_get_error(side->tls, result);
 	ERR_clear_error(); /* The error would be attributed to the other connection too. */
 	if (error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE)
 		return false;
-	socket->events |= error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT;
+	side->events |= error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT;
 	return true;
 }
 
-/* Returns whether it has made progress. */
-static bool copy(struct relay_direction *direction)
+/* Returns false if the receiver has no room for all bytes. */
+static bool flush(struct bytes *waiting, struct relay_side *to)
 {
-	int result;
+	while (waiting->size && !to->is_broken) {
+		int sent = to->tls ? SSL_write(to->tls, waiting->data, (int)waiting->size)
+				   : (int)send(to->fd, waiting->data, waiting->size, MSG_NOSIGNAL);
 
-	if (direction->size && !direction->is_broken) {
-		result = SSL_write(direction->to, direction->bytes, direction->size);
-		if (result <= 0 && must_wait(direction->to, result, direction->to_socket))
+		if (must_wait(to, sent, POLLOUT))
 			return false;
-		direction->is_broken = result <= 0;
+		to->is_broken = sent <= 0;
+		if (sent > 0)
+			*waiting = bytes_of(waiting->data + sent, waiting->size - (size_t)sent);
 	}
-	direction->size = 0;
-	if (direction->has_ended)
+	waiting->size = 0;
+	return true;
+}
+
+/* Returns whether it has received more bytes, or their end. */
+static bool copy(struct relay_side *from, struct relay_side *to)
+{
+	int size;
+
+	if (!flush(&from->waiting, to) || from->has_ended)
 		return false;
-	result = SSL_read(direction->from, direction->bytes, sizeof(direction->bytes));
-	if (result <= 0 && must_wait(direction->from, result, direction->from_socket))
+	size = from->tls ? SSL_read(from->tls, from->received, sizeof(from->received))
+			 : (int)recv(from->fd, from->received, sizeof(from->received), 0);
+	if (must_wait(from, size, POLLIN))
 		return false;
-	direction->size = result > 0 ? result : 0;
-	direction->has_ended = result <= 0;
+	from->has_ended = size <= 0;
+	from->waiting = bytes_of(from->received, from->has_ended ? 0 : (size_t)size);
 	return true;
 }
 
 /* The client's socket stays open after the server has finished.  Otherwise the client's next write,
  * such as a ping, would fail, and it would discard the output that it has not read yet. */
+enum relay_result tls_relay_step(struct tls_relay *relay)
+{
+	struct relay_side *client = &relay->client, *server = &relay->server;
+	bool has_input, has_output;
+
+	client->events = server->events = 0;
+	has_input = copy(client, server);
+	if (has_input && relay->rewrite && !relay->rewrite(relay, &client->waiting))
+		return RELAY_ENDED;
+	has_output = copy(server, client);
+	if (has_output && server->has_ended)
+		shutdown(client->fd, SHUT_WR);
+	if (client->has_ended || client->is_broken)
+		return RELAY_ENDED;
+	return has_input || has_output ? RELAY_MOVED : RELAY_BLOCKED;
+}
+
 void tls_relay_run(SSL *client, SSL *server)
 {
 	struct pollfd sockets[] = {{.fd = SSL_get_fd(client)}, {.fd = SSL_get_fd(server)}};
-	struct relay_direction input = {
-		.from = client, .to = server, .from_socket = sockets, .to_socket = sockets + 1};
-	struct relay_direction output = {
-		.from = server, .to = client, .from_socket = sockets + 1, .to_socket = sockets};
+	struct tls_relay relay = {.client = {.fd = sockets[0].fd, .tls = client},
+				  .server = {.fd = sockets[1].fd, .tls = server}};
+	enum relay_result result;
 
 	fcntl(sockets[0].fd, F_SETFL, O_NONBLOCK);
 	fcntl(sockets[1].fd, F_SETFL, O_NONBLOCK);
-	while (!input.has_ended && !output.is_broken) {
-		bool has_moved, has_hung_up = sockets[0].revents & (POLLHUP | POLLERR);
-
-		sockets[0].events = sockets[1].events = 0;
-		has_moved = copy(&input);
-		has_moved |= copy(&output);
-		if (output.has_ended && has_moved)
-			shutdown(sockets[0].fd, SHUT_WR);
-		if (has_moved)
+	while ((result = tls_relay_step(&relay)) != RELAY_ENDED) {
+		if (result == RELAY_MOVED)
 			continue;
-		if (has_hung_up)
+		if (sockets[0].revents & (POLLHUP | POLLERR))
 			break;
+		sockets[0].events = (short)relay.client.events;
+		sockets[1].events = (short)relay.server.events;
 		poll(sockets, sockets[1].events ? 2 : 1, -1);
 	}
 	fcntl(sockets[0].fd, F_SETFL, 0);

@@ -15,6 +15,7 @@
 #define TWIN_ROOT "/apis/" TWIN_GROUP "/" TWIN_VERSION
 #define TWIN_SITES TWIN_ROOT "/sites/" /* followed by the site's name and TWIN_PROXY */
 #define TWIN_PROXY "/proxy" /* Kubernetes ends the requests of other subresources after a minute. */
+#define TWIN_DOMAIN ".twins.kedge.internal" /* follows the site's name in a TLS server name */
 #define TWIN_NAME_BYTES (ENROL_NAME_BYTES_MAX + 1)
 
 struct twin_request {

@@ -315,6 +315,7 @@ static int start_audit(struct apiserver *server, const struct apiserver_settings
 		.own_agent = server->port.user_agent,
 		.dir = server->is_service ? server->files.dir : NULL,
 		.hub_data_dir = settings->hub_data_dir,
+		.front = settings->front,
 	};
 	return apiserver_audit_start(&server->audit, server->call);
 }
@@ -342,6 +343,8 @@ int apiserver_start(struct apiserver *server, const struct apiserver_settings *s
 		status = launch(server, settings);
 	if (!status)
 		status = await_ready(server);
+	if (!status && settings->front.start)
+		status = settings->front.start(settings->front.context);
 	if (!status && server->is_service) {
 		plain_line(stderr,
 			   APISERVER_READY " at %s. Its kubeconfig is %s/" APISERVER_KUBECONFIG ".",

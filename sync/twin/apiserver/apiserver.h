@@ -34,6 +34,7 @@ struct apiserver_settings {
 	const char *disabled_admission_plugins;
 	bool is_twin; /* A site writes its objects, including the URLs of webhooks. */
 	struct egress_service egress; /* zeroed: all connections are blocked */
+	struct apiserver_front front; /* zeroed: clients connect directly */
 };
 
 struct apiserver {

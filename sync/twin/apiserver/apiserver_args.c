@@ -37,6 +37,13 @@ bool apiserver_has_arg(const struct invocation *call, const char *flag)
 	return find_arg(call, flag);
 }
 
+const char *apiserver_arg_value(const struct invocation *call, const char *flag)
+{
+	const char *rest = find_arg(call, flag);
+
+	return rest && *rest ? rest + strlen("=") : NULL;
+}
+
 /* Kubernetes ignores the key if its value is null. */
 static bool has_anonymous_block(yaml_document_t *document)
 {
@@ -58,14 +65,14 @@ static bool has_anonymous_block(yaml_document_t *document)
 
 bool apiserver_file_sets_anonymous(const struct invocation *call)
 {
-	const char *value = find_arg(call, "authentication-config");
+	const char *value = apiserver_arg_value(call, "authentication-config");
 	struct buffer text = BUFFER_INIT(MIB);
 	struct yaml_problem problem;
 	yaml_document_t document;
 	bool sets = false;
 	size_t next_line;
 
-	if (value && *value && !small_file_take(open(value + 1, O_RDONLY | O_CLOEXEC), &text) &&
+	if (value && !small_file_take(open(value, O_RDONLY | O_CLOEXEC), &text) &&
 	    !yaml_text_load(buffer_bytes(&text), &document, &next_line, &problem)) {
 		sets = has_anonymous_block(&document);
 		yaml_document_delete(&document);

@@ -11,6 +11,8 @@
 
 /* Whether --kube-apiserver-arg sets the flag.  A name that ends with "-" is a prefix. */
 bool apiserver_has_arg(const struct invocation *call, const char *flag);
+/* Returns the last value that --kube-apiserver-arg gives to the flag, or NULL. */
+const char *apiserver_arg_value(const struct invocation *call, const char *flag);
 /* Whether kedge's --oidc-* flags apply, and whether kedge keeps the audit log.  Both yield to the
  * user's own configuration of the API server. */
 bool apiserver_uses_sign_on(const struct invocation *call);

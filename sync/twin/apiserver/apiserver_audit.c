@@ -6,6 +6,8 @@
 #include "shim/base/audit_file.h"
 #include "shim/base/exit.h"
 #include "shim/base/plain.h"
+#include "shim/base/slice.h"
+#include "shim/net/query.h"
 #include "sync/core/object/object_json.h"
 
 #include <errno.h>
@@ -61,12 +63,61 @@ static bool is_dry_run(const json_t *event, const char *query)
 	       strstr(parameters, "&dryRun=All&");
 }
 
-/* The twin records the requests that the fleet forwards, but it sees neither those that are refused
- * nor who has impersonated its user. */
-static bool is_left_to_twin(const json_t *event, int code)
+/* For a request that the fleet forwards, finds its path at the twin up to the subresource that
+ * opens a session.  An object with such a name and a path that cannot be decoded count too, which
+ * is simpler than a guess at what the twin makes of them. */
+static bool find_session(const json_t *event, char ret_path[FIELD_BYTES])
 {
-	return object_json_is(event, "objectRef.apiGroup", "twins.kedge.dev") && code != 403 &&
-	       (!object_json_at(event, "impersonatedUser") || object_json_is(event, "verb", "get"));
+	static const char *const names[] = {"/exec/", "/attach/", "/portforward/", "/log/",
+					    "/proxy/"};
+	struct bytes rest =
+		slice_until(bytes_of_string(object_json_text(event, "requestURI")), '?');
+	size_t prefix = strlen("/apis/twins.kedge.dev/v1alpha1/sites//proxy") +
+			strlen(object_json_text(event, "objectRef.name"));
+	char path[FIELD_BYTES], text[PARAMETER_BYTES];
+
+	for (size_t size = 0; rest.size;) {
+		struct bytes part = slice_cut(&rest, '/');
+
+		if (!query_decode((const char *)part.data, part.size, false, text) ||
+		    size + strlen(text) + 1 >= FIELD_BYTES)
+			return true;
+		size += (size_t)snprintf(path + size, FIELD_BYTES - size, "%s/", text);
+		for (size_t i = 0; size > prefix && i < sizeof(names) / sizeof(*names); i++) {
+			const char *at_twin = path + prefix, *found = strstr(at_twin, names[i]);
+
+			if (found)
+				return snprintf(ret_path, FIELD_BYTES, "%.*s",
+						(int)(found + strlen(names[i]) - 1 - at_twin),
+						at_twin);
+		}
+	}
+	return false;
+}
+
+/* The twin records the requests that the fleet forwards, but it sees neither those that are refused
+ * nor who has impersonated its user.  Logs and WebSockets have the verb of a read. */
+static bool is_left_to_twin(const json_t *event, int code, char ret_session[FIELD_BYTES])
+{
+	bool is_read;
+
+	if (!object_json_is(event, "objectRef.apiGroup", "twins.kedge.dev"))
+		return false;
+	is_read = !find_session(event, ret_session) && object_json_is(event, "verb", "get");
+	return code != 403 && (is_read || !object_json_at(event, "impersonatedUser"));
+}
+
+/* The event's other addresses are from the client's headers. */
+static const char *find_source(const struct apiserver_audit *audit, const json_t *event,
+			       char memory[INET6_ADDRSTRLEN])
+{
+	const struct apiserver_front *front = &audit->front;
+	const json_t *sources = object_json_at(event, "sourceIPs");
+	const char *seen = json_string_value(json_array_get(sources, json_array_size(sources) - 1));
+
+	return seen && front->name_client && front->name_client(front->context, seen, memory)
+		       ? memory
+		       : seen;
 }
 
 static void name_object(const json_t *reference, char object[FIELD_BYTES])
@@ -82,9 +133,8 @@ static void name_object(const json_t *reference, char object[FIELD_BYTES])
 static void record(const struct apiserver_audit *audit, const json_t *event)
 {
 	char object[FIELD_BYTES] = "", groups[FIELD_BYTES] = "", detail[FIELD_BYTES] = "";
-	char result[FIELD_BYTES];
+	char result[FIELD_BYTES], session[FIELD_BYTES] = "", source[INET6_ADDRSTRLEN];
 	const json_t *group_list = object_json_at(event, "user.groups");
-	const json_t *sources = object_json_at(event, "sourceIPs");
 	const char *mark = strchr(object_json_text(event, "requestURI"), '?');
 	const char *query = mark ? mark + 1 : "";
 	int code = (int)object_json_integer(event, "responseStatus.code");
@@ -93,14 +143,13 @@ static void record(const struct apiserver_audit *audit, const json_t *event)
 		/* For a command, audit_leave() names the Unix user, which says more. */
 		.user = audit->hub_data_dir ? NULL : object_json_text(event, "user.username"),
 		.groups = groups,
-		/* The other addresses are from the client's headers. */
-		.source = json_string_value(json_array_get(sources, json_array_size(sources) - 1)),
+		.source = find_source(audit, event, source),
 		.result = code >= 300 ? result : NULL,
 		.detail = detail,
 	};
 
 	if (!entry.verb[0] || object_json_is(event, "userAgent", audit->own_agent) ||
-	    is_dry_run(event, query) || (!audit->site && is_left_to_twin(event, code)))
+	    is_dry_run(event, query) || (!audit->site && is_left_to_twin(event, code, session)))
 		return;
 	name_object(object_json_at(event, "objectRef"), object);
 	entry.object = bytes_of_string(object);
@@ -111,6 +160,7 @@ static void record(const struct apiserver_audit *audit, const json_t *event)
 	append(detail, "", audit->site ? "twin" : "fleet");
 	append(detail, " ", audit->site);
 	append(detail, ", as ", object_json_text(event, "impersonatedUser.username"));
+	append(detail, ", ", session);
 	/* The query of an approval or a reset names its revision or site. */
 	if (object_json_is(event, "objectRef.apiGroup", "commands.kedge.dev"))
 		append(detail, ", ", query);

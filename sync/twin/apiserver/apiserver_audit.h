@@ -10,7 +10,7 @@
 #ifndef SYNC_TWIN_APISERVER_APISERVER_AUDIT_H
 #define SYNC_TWIN_APISERVER_APISERVER_AUDIT_H
 
-#include "shim/app/cli/invocation.h"
+#include "sync/twin/apiserver/apiserver_port.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -22,6 +22,7 @@ struct apiserver_audit {
 	const char *own_agent;	  /* the User-Agent of requests that are not recorded */
 	const char *dir;	  /* for audit.log */
 	const char *hub_data_dir; /* for the hub's audit trail */
+	struct apiserver_front front;
 
 	FILE *events;  /* NULL: no log is kept */
 	int output_fd; /* the API server's standard output, if there are `events` */

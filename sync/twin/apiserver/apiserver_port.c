@@ -72,6 +72,8 @@ static bool reserve(struct apiserver_port *port, const struct addrinfo *address)
 	port->fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	if (port->fd < 0 ||
 	    setsockopt(port->fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) ||
+	    (address->ai_family == AF_INET6 &&
+	     setsockopt(port->fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){0}, sizeof(int))) ||
 	    bind(port->fd, address->ai_addr, address->ai_addrlen) ||
 	    getsockname(port->fd, (struct sockaddr *)&bound, &size))
 		return false;
@@ -106,6 +108,39 @@ int apiserver_port_open(struct apiserver_port *port, const struct invocation *ca
 	freeaddrinfo(address);
 	set_url(port);
 	return status;
+}
+
+/* Replaces the socket without closing it.  After a failure, the port is unchanged. */
+static bool move(struct apiserver_port *port, const char *bind_address, uint16_t number)
+{
+	struct addrinfo *address = resolve(bind_address, number);
+	struct apiserver_port moved = *port;
+	bool ok;
+
+	moved.fd = 0;
+	ok = address && reserve(&moved, address);
+	if (address)
+		freeaddrinfo(address);
+	snprintf(moved.bind_address, sizeof(moved.bind_address), "%s", bind_address);
+	if (ok)
+		*port = moved;
+	else
+		apiserver_port_close(&moved);
+	return ok;
+}
+
+bool apiserver_port_hand_over(struct apiserver_port *port, int *ret_fd)
+{
+	int fd = port->fd;
+
+	/* Like Go, this adds IPv6 if the machine has it. */
+	if (!strcmp(port->bind_address, "0.0.0.0") && move(port, "::", port->number))
+		close(fd);
+	fd = port->fd;
+	if (!move(port, "127.0.0.1", 0))
+		return false;
+	*ret_fd = fd;
+	return true;
 }
 
 void apiserver_port_close(struct apiserver_port *port)

@@ -23,9 +23,20 @@ struct apiserver_port {
 	int fd; /* bound, but not listening; 0: none */
 };
 
+/* A listener of the caller, which forwards the connections of clients to the API server. */
+struct apiserver_front {
+	void *context;
+	int (*start)(void *context); /* once the API server is ready; returns an exit status */
+	/* Finds the client behind an address that the API server has seen.  Any thread. */
+	bool (*name_client)(void *context, const char *source, char ret_address[INET6_ADDRSTRLEN]);
+};
+
 /* These two return an exit status; errors go to stderr.  The first reserves nothing. */
 int apiserver_port_parse(struct apiserver_port *port, const struct invocation *call);
 int apiserver_port_open(struct apiserver_port *port, const struct invocation *call);
+/* Gives the bound socket to a front, and reserves a free port of 127.0.0.1 for the API server.  The
+ * host and the URL stay.  Returns false with errno. */
+bool apiserver_port_hand_over(struct apiserver_port *port, int *ret_fd);
 void apiserver_port_close(struct apiserver_port *port);
 /* Whether the server has the certificate from `files` and answers the GET request with 200. */
 bool apiserver_port_answers(const struct apiserver_port *port, const struct apiserver_files *files,

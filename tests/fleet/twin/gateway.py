@@ -13,6 +13,7 @@ import os
 import random
 import re
 import signal
+import socket
 import ssl
 import subprocess
 import sys
@@ -25,6 +26,7 @@ from checks import Skipped, eventually, happens, require, soon  # noqa: E402
 from machines import KEDGE, ROOT, Machine, metric, run_all, start_hub, values  # noqa: E402
 
 SITES = "/apis/twins.kedge.dev/v1alpha1/sites/"
+DOMAIN = ".twins.kedge.internal"
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 API_SERVICES = "/sites.fleet/registry/apiregistration.k8s.io/apiservices/"
 SITE_OBJECTS = "/sites.fleet/registry/kedge.dev/sites/"
@@ -144,6 +146,14 @@ class Fleet(Machine):
             except http.client.IncompleteRead:
                 return 0, ""
 
+    def connect(self, server_name, tls=None, source="127.0.0.1"):
+        """Unlike `open`, this sends a TLS server name, and leaves the path to the caller."""
+        connection = http.client.HTTPConnection(self.api)
+        plain = socket.create_connection((connection.host, connection.port), 120, (source, 0))
+        connection.sock = (tls or self.tls).wrap_socket(plain, server_hostname=server_name)
+        connection.auto_open = False
+        return contextlib.closing(connection)
+
     def shows_marker(self, token, name):
         """A request may fail, but it must never be answered by another site."""
         status, text = self.ask(token, name)
@@ -176,6 +186,69 @@ class Fleet(Machine):
         return any(fields.items() <= entry.items() for entry in entries)
 
 
+def answer(connection, path, method="GET", body=None, **headers):
+    connection.request(method, path, body, headers)
+    response = connection.getresponse()
+    return response.status, response.read().decode()
+
+
+def check_kubectl_proxy(fleet):
+    """It drops the path of berlin.conf, whose client certificate has all rights at the fleet."""
+    fleet.must("create", "configmap", "marker", "--from-literal=site=fleet")
+    with subprocess.Popen(["kubectl", "--kubeconfig=berlin.conf", "proxy", "--port=0"], stdout=subprocess.PIPE,
+                          text=True, env=fleet.environment, cwd=fleet.top) as proxy:
+        try:
+            connection = http.client.HTTPConnection(proxy.stdout.readline().split()[-1], timeout=120)
+            patch = {"Content-Type": "application/merge-patch+json"}
+            for body in b'{"data": {"a": "1"}}', iter([b'{"data": ', b'{"b": "2"}}']), b"{}":
+                status, text = answer(connection, CONFIG_MAPS + "/marker", "PATCH", body, **patch)
+                require(f"kubectl proxy changes the twin: {text}", status == 200 and '"berlin"' in text)
+        finally:
+            proxy.kill()
+    require("the fleet's object is unchanged",
+            fleet.must("get", "configmap/marker", "-o=jsonpath={.data}") == '{"site":"fleet"}')
+    soon("the twin's log names the certificate's user",
+         lambda: fleet.records("twins/berlin.log", user="kedge-admin", verb="patch"))
+
+
+def check_server_names(fleet):
+    name, marker, ann = "berlin" + DOMAIN, CONFIG_MAPS + "/marker", {"Authorization": "Bearer ann"}
+    fleet.must("create", "clusterrolebinding", "ann", "--clusterrole=cluster-admin", "--user=ann")
+    with fleet.connect(name) as connection:
+        for path in marker, f"{SITES}berlin/proxy{marker}", marker:
+            require(f"{path} is at the site", '"berlin"' in answer(connection, path, **ann)[1])
+        for path in f"{SITES}oslo/proxy{marker}", f"{SITES}berlin/proxy{'/..' * 6}{marker}", "/.." * 6 + marker:
+            require(f"{path} leads nowhere", answer(connection, path, **ann)[0] in (403, 404))
+        require("a client without credentials is refused", answer(connection, marker)[0] == 401)
+        status = answer(connection, marker, Connection="Upgrade", Upgrade="SPDY/3.1")[0]
+        require("a refused upgrade ends the connection", status == 401 and not connection.sock)
+    with fleet.connect(name) as connection:
+        require("a full URL is refused", answer(connection, f"https://{fleet.api}{marker}", **ann)[0] == 400)
+
+    fleet.run(KEDGE, "fleet", "init", "--dir=other", "--address=localhost:6443")
+    other = ssl.create_default_context(cafile=fleet.directory / "ca.crt")
+    other.load_cert_chain(fleet.top / "other/admin.crt", fleet.top / "other/admin.key")
+    with fleet.connect(name, other) as connection:
+        require("the administrator of another fleet is refused", answer(connection, marker)[0] == 401)
+        require("a token counts in spite of that certificate", answer(connection, marker, **ann)[0] == 200)
+
+    for server_name, source in (name, "127.0.0.8"), ("localhost", "127.0.0.9"):
+        with fleet.connect(server_name, source=source) as connection:
+            answer(connection, marker, "DELETE", Authorization="Bearer eve")
+        soon("the log has the client's address", lambda at=source: fleet.records("audit.log", user="eve", source=at))
+
+
+def check_impersonated_sessions(fleet):
+    """The Pod does not exist.  pod_access.sh has real sessions."""
+    pod, as_di = "/api/v1/namespaces/default/pods/web/", {"Impersonate-User": "di", "Impersonate-Group": "team"}
+    eventually("ann may impersonate", lambda: fleet.ask("ann", "berlin", **as_di)[0] == 200)
+    for name, sent in ("log", "log"), ("exec", "%65xec?command=secret"), ("attach", "attach/"), ("portforward",) * 2:
+        fleet.ask("ann", "berlin", pod + sent, **as_di)
+        soon(f"the fleet records who has asked for {name}",
+             lambda end=name: fleet.records("audit.log", user="ann", detail=f"fleet, as di, {pod}{end}"))
+    require("but no plain read", not fleet.records("audit.log", detail="fleet, as di", result="done"))
+
+
 def everyday(site):
     fleet = Fleet(site, ["berlin", "oslo"])
     ann, manifest = fleet.user("ann", "berlin"), site.directory / "big.json"
@@ -201,6 +274,13 @@ def everyday(site):
         fleet.visit("ann", name)
         require(f"it leads to {name}", fleet.must(f"--kubeconfig={name}.conf", f"--context={name}", "get",
                                                   "configmap/marker", "-o=jsonpath={.data.site}") == name)
+    check_kubectl_proxy(fleet)
+    check_server_names(fleet)
+    check_impersonated_sessions(fleet)
+    (fleet.top / "insecure.conf").write_text((fleet.top / "berlin.conf").read_text().replace(
+        '"server":', '"insecure-skip-tls-verify": true, "server":'))
+    made = fleet.run(KEDGE, "fleet", "kubeconfig", "berlin", "--kubeconfig=insecure.conf")
+    require("a context that accepts any server is refused", made.returncode == 1 and not made.stdout)
     (fleet.top / "home").mkdir()
     (fleet.top / "home/token").write_text("ann")
     config = {**json.loads((fleet.top / "berlin.conf").read_text()),
@@ -217,8 +297,12 @@ def everyday(site):
     servers += children_of(fleet.process.pid)
     fleet.kill()
     soon("the twins die with the fleet server", lambda: all(map(is_gone, servers)))
-    fleet.start("--twins=1")
+    fleet.run("sh", "-c", 'cat "$0/ca.crt" other/ca.crt >cas.crt', fleet.directory)
+    fleet.start("--twins=1", f"--kube-apiserver-arg=client-ca-file={fleet.top}/cas.crt")
     fleet.visit("ann", "berlin")
+    require("the certificates of an added CA work", "kedge-admin" in fleet.must(
+        "--kubeconfig=other/admin.conf", f"--certificate-authority={fleet.directory}/ca.crt",
+        f"--server=https://{fleet.api}", f"--tls-server-name=berlin{DOMAIN}", "auth", "whoami"))
     soon("the CAs of earlier servers do not accumulate", lambda: values(
         fleet.hub, "/sites/berlin/registry/configmaps/kube-system/").get(
             "extension-apiserver-authentication", "").count("BEGIN CERTIFICATE") == 2)
@@ -229,6 +313,8 @@ def everyday(site):
             "v1alpha1.twins.kedge.dev" in values(fleet.hub, API_SERVICES))
     fleet.start()
     fleet.refuses("ann", "berlin", "serves no twins")
+    require("a site's kubeconfig refuses a server that would not confine it",
+            "x509" in fleet.kubectl("--kubeconfig=berlin.conf", "get", "--raw=/version").stderr)
     require("the gateway is off by default", not fleet.twins())
 
 

@@ -131,7 +131,7 @@ test_audit() {
 
 # It uses the same twin as the service, which keeps running.
 test_through_fleet() {
-	local protocol conf=$work/ann.conf
+	local protocol name conf=$work/ann.conf
 	local twin=(timeout 120 kubectl --kubeconfig "$conf" -n shop) helm=("$helm_bin" --kubeconfig "$conf" -n shop)
 	echo secret,ann,ann,team >"$work/tokens"
 	fleet_serve_start --twins 2 --control-socket "$work/hub/data/kedge.sock" --kube-apiserver-arg "token-auth-file=$work/tokens"
@@ -139,6 +139,7 @@ test_through_fleet() {
 	check "and rights at the site" site create clusterrolebinding team --clusterrole cluster-admin --group team
 	fleet config view --raw -o json | jq '.users[0].user = {token: "secret"}' >"$work/team.conf"
 	"$kedge" fleet kubeconfig berlin --kubeconfig "$work/team.conf" >"$conf"
+	"$kedge" fleet kubeconfig berlin --kubeconfig "$work/fleet/pki/admin.conf" >"$work/admin.conf"
 	check "logs arrive through the fleet" eventually twin logs web
 	background fleet_follow "${twin[@]}" logs -f web
 	check "they are followed" shows fleet_follow first
@@ -147,6 +148,13 @@ test_through_fleet() {
 	for protocol in spdy translated; do
 		test_protocol $protocol
 		end_process "$work/$protocol/kedge.pid" TERM
+		# WebSockets, which come second, have the verb of a read.
+		twin=(timeout 120 kubectl --kubeconfig "$work/admin.conf" -n shop --as ann --as-group team)
+	done
+	check "an administrator reads logs as another user" twin logs web
+	for name in exec attach portforward log; do
+		check "the fleet's log names who has used $name" eventually jq -es "any(.user == \"kedge-admin\" and .verb == \"get\"
+			and .detail == \"fleet, as ann, /api/v1/namespaces/shop/pods/web/$name\")" "$work/fleet/pki/audit.log"
 	done
 	rm "$work/runs"
 	check "Helm installs" "${helm[@]}" install till "$root/tests/fleet/roles/chart" --set workloads=false
