@@ -31,6 +31,7 @@ CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 API_SERVICES = "/sites.fleet/registry/apiregistration.k8s.io/apiservices/"
 SITE_OBJECTS = "/sites.fleet/registry/kedge.dev/sites/"
 TEAM = "ann", "bob", "cy", "di"
+SESSIONS = "log", "exec", "attach", "portforward"
 PLACES = 2
 
 
@@ -107,7 +108,8 @@ class Fleet(Machine):
             return
         self.store(name, "configmaps/default/marker", "ConfigMap", data={"site": name})
         self.store(name, "clusterroles/team", "ClusterRole", rbac + "/v1",
-                   rules=[{"apiGroups": [""], "resources": ["configmaps", "secrets"], "verbs": ["*"]}])
+                   rules=[{"apiGroups": [""], "resources": ["configmaps", "secrets"], "verbs": ["*"]},
+                          {"apiGroups": [""], "resources": [f"pods/{name}" for name in SESSIONS], "verbs": ["*"]}])
         self.store(name, "clusterrolebindings/team", "ClusterRoleBinding", rbac + "/v1",
                    roleRef={"apiGroup": rbac, "kind": "ClusterRole", "name": "team"},
                    subjects=[{"apiGroup": rbac, "kind": "Group", "name": "team"}])
@@ -194,25 +196,27 @@ def answer(connection, path, method="GET", body=None, **headers):
 
 def check_kubectl_proxy(fleet):
     """It drops the path of berlin.conf, whose client certificate has all rights at the fleet."""
-    fleet.must("create", "configmap", "marker", "--from-literal=site=fleet")
+    for name, flags in ("fleet", []), ("berlin", ["--kubeconfig=berlin.conf"]):
+        fleet.must(*flags, "create", "configmap", "prices", f"--from-literal=site={name}")
     with subprocess.Popen(["kubectl", "--kubeconfig=berlin.conf", "proxy", "--port=0"], stdout=subprocess.PIPE,
                           text=True, env=fleet.environment, cwd=fleet.top) as proxy:
         try:
             connection = http.client.HTTPConnection(proxy.stdout.readline().split()[-1], timeout=120)
             patch = {"Content-Type": "application/merge-patch+json"}
             for body in b'{"data": {"a": "1"}}', iter([b'{"data": ', b'{"b": "2"}}']), b"{}":
-                status, text = answer(connection, CONFIG_MAPS + "/marker", "PATCH", body, **patch)
+                status, text = answer(connection, CONFIG_MAPS + "/prices", "PATCH", body, **patch)
                 require(f"kubectl proxy changes the twin: {text}", status == 200 and '"berlin"' in text)
         finally:
             proxy.kill()
     require("the fleet's object is unchanged",
-            fleet.must("get", "configmap/marker", "-o=jsonpath={.data}") == '{"site":"fleet"}')
+            fleet.must("get", "configmap/prices", "-o=jsonpath={.data}") == '{"site":"fleet"}')
     soon("the twin's log names the certificate's user",
          lambda: fleet.records("twins/berlin.log", user="kedge-admin", verb="patch"))
 
 
 def check_server_names(fleet):
     name, marker, ann = "berlin" + DOMAIN, CONFIG_MAPS + "/marker", {"Authorization": "Bearer ann"}
+    fleet.must("create", "configmap", "marker", "--from-literal=site=fleet")
     fleet.must("create", "clusterrolebinding", "ann", "--clusterrole=cluster-admin", "--user=ann")
     with fleet.connect(name) as connection:
         for path in marker, f"{SITES}berlin/proxy{marker}", marker:
@@ -242,8 +246,8 @@ def check_impersonated_sessions(fleet):
     """The Pod does not exist.  pod_access.sh has real sessions."""
     pod, as_di = "/api/v1/namespaces/default/pods/web/", {"Impersonate-User": "di", "Impersonate-Group": "team"}
     eventually("ann may impersonate", lambda: fleet.ask("ann", "berlin", **as_di)[0] == 200)
-    for name, sent in ("log", "log"), ("exec", "%65xec?command=secret"), ("attach", "attach/"), ("portforward",) * 2:
-        fleet.ask("ann", "berlin", pod + sent, **as_di)
+    for name, sent in zip(SESSIONS, ["log", "%65xec?command=secret", "attach/", "portforward"], strict=True):
+        require("a refusal would be recorded anyway", fleet.ask("ann", "berlin", pod + sent, **as_di)[0] != 403)
         soon(f"the fleet records who has asked for {name}",
              lambda end=name: fleet.records("audit.log", user="ann", detail=f"fleet, as di, {pod}{end}"))
     require("but no plain read", not fleet.records("audit.log", detail="fleet, as di", result="done"))
