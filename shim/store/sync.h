@@ -35,6 +35,12 @@ enum err apply_get(struct apply *apply, struct bytes key, struct apply_row *ret_
 /* The same, but a placeholder sets is_lost instead of causing an error. */
 enum err apply_get_or_lost(struct apply *apply, struct bytes key, struct apply_row *ret_row);
 
+/* Calls fn for each live key in [from, end) with the revision of its visible version, until fn
+ * returns false.  It reads only the index in memory.  fn may read, but not write. */
+typedef bool apply_key_fn(void *context, struct bytes key, int64_t revision);
+void apply_visit_keys(struct apply *apply, struct bytes from, struct bytes end, apply_key_fn *fn,
+		      void *context);
+
 /* visible: takes effect for clients and watchers.  Not visible: the row takes a revision and keeps
  * meta, but no value, and clients see neither an event nor another mod_revision.  Of kv, key, value
  * and lease count; create_revision and version follow from the log.  Everything is copied.  Such

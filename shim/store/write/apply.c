@@ -16,6 +16,25 @@ enum err apply_get_or_lost(struct apply *apply, struct bytes key, struct apply_r
 	return batch_get(apply->batch, key, ret_row);
 }
 
+struct apply_key_visit {
+	apply_key_fn *fn;
+	void *context;
+};
+
+static bool visit_key(void *context, struct bytes key, const struct version *version)
+{
+	const struct apply_key_visit *visit = context;
+
+	return visit->fn(visit->context, key, row_main(version->row));
+}
+
+void apply_visit_keys(struct apply *apply, struct bytes from, struct bytes end, apply_key_fn *fn,
+		      void *context)
+{
+	index_scan(apply->batch->store->index, from, end, INT64_MAX, visit_key,
+		   &(struct apply_key_visit){fn, context});
+}
+
 static enum err copy_and_write(struct apply *apply, struct row_write write)
 {
 	struct arena *scratch = &apply->batch->scratch;

@@ -88,6 +88,9 @@ struct space_row {
 enum err space_get(struct space_apply *apply, struct bytes key, struct apply_row *ret_row);
 enum err space_write(struct space_apply *apply, const struct space_row *row);
 enum err space_note(struct space_apply *apply, struct bytes key); /* apply_note() */
+/* space_keys.c: apply_visit_keys() for a prefix that ends with a slash. */
+enum err space_visit_keys(struct space_apply *apply, struct bytes prefix, apply_key_fn *fn,
+			  void *context);
 int64_t space_revision(const struct space_apply *apply);
 enum err space_next_revision(struct space_apply *apply);
 
