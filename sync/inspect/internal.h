@@ -36,7 +36,8 @@ struct reply {
 	struct arena arena;
 	enum answer_status status;
 	bool is_asking;
-	bool waits; /* for a decision, whose callback ends it */
+	bool waits;			     /* for a decision, whose callback ends it */
+	char unreadable[DECISION_WHY_BYTES]; /* why the last decision was refused */
 	inspect_answer_fn *fn;
 	void *context;
 	struct judging *judging; /* of pending approve and reject: pending.c */
@@ -71,6 +72,7 @@ const char *reply_site_flag(struct reply *reply);
 /* A site's name, in the arena. */
 const char *reply_site(struct reply *reply, const struct site *site);
 const char *reply_actor(struct reply *reply, const struct actor *actor);
+bool reply_is_foreign(const struct reply *reply, const struct actor *actor); /* of another site */
 /* Adds it to a list of texts, unless it is there. */
 void reply_add_name(struct reply *reply, json_t *names, const char *name);
 /* "SITE@REVISION" */

@@ -2,6 +2,7 @@
 /* pending.c - what was merged and is not shown, until somebody lets it through or refuses it. */
 #include "shim/base/grow.h"
 #include "sync/core/engine/gate/ignore.h"
+#include "sync/core/engine/gate/reads.h"
 #include "sync/core/engine/gate/rejection.h"
 #include "sync/core/engine/gate/release.h"
 #include "sync/core/engine/gate/verdict.h"
@@ -57,9 +58,8 @@ struct judging {
 	size_t capacity;
 	size_t next; /* the first key of the current page */
 	bool has_released;
-	bool has_trials;      /* Changes wait for their trial. */
-	bool skips_admission; /* --all does not overrule the admission of the site. */
-	bool skips_owner;     /* --all does not approve the return of a former owner. */
+	bool has_trials;     /* Changes wait for their trial. */
+	const char *skipped; /* why --all has not approved a change, or NULL */
 	struct release_counts dependents;
 	size_t done;
 	json_t *left; /* what stays held, and why */
@@ -81,6 +81,21 @@ static bool needs_its_key(const struct reply *reply, struct bytes key,
 		rule_is_bootstrap(rules_find(reply->scope->view.rules, key)));
 }
 
+/* Returns NULL unless an approval would overrule a check, which needs the key. */
+static const char *why_skipped(struct bytes why)
+{
+	if (bytes_equal(why, FORMER_OWNER_WHY))
+		return "The return of a deleted owner is still pending, and `kedge pending list` "
+		       "shows its key. Restart kube-controller-manager, and then approve that key.";
+	if (trial_is_overruled_by_approval(why))
+		return "Changes that have not passed the site's admission are still pending, and "
+		       "`kedge pending list` shows why. To overrule it, approve each key.";
+	if (reads_is_doubt(why))
+		return "Changes that the local apiserver may be unable to decrypt are still "
+		       "pending. `kedge pending list` shows their keys and the remedy.";
+	return NULL;
+}
+
 static bool gather(void *context, struct bytes key, struct bytes record)
 {
 	struct reply *reply = context;
@@ -95,14 +110,8 @@ static bool gather(void *context, struct bytes key, struct bytes record)
 		    ? !bytes_equal(key, judging->only) && !bytes_equal(held.with, judging->only)
 		    : !reply_wants(reply, key) || needs_its_key(reply, key, &held))
 		return true;
-	if (!judging->only.size && judging->verdict == VERDICT_APPROVE &&
-	    bytes_equal(held.why, FORMER_OWNER_WHY)) {
-		judging->skips_owner = true;
-		return true;
-	}
-	if (!judging->only.size && judging->verdict == VERDICT_APPROVE &&
-	    trial_is_overruled_by_approval(held.why)) {
-		judging->skips_admission = true;
+	if (!judging->only.size && judging->verdict == VERDICT_APPROVE && why_skipped(held.why)) {
+		judging->skipped = why_skipped(held.why);
 		return true;
 	}
 	if ((judging->count < judging->capacity ||
@@ -129,12 +138,8 @@ static const char *describe_outcome(const struct judging *judging)
 		       "was rejected or replaced. The server's log names them.";
 	if (judging->remark)
 		return judging->remark;
-	if (judging->skips_owner)
-		return "The return of a deleted owner is still pending, and `kedge pending list` "
-		       "shows its key. Restart kube-controller-manager, and then approve that key.";
-	if (judging->skips_admission)
-		return "Changes that have not passed the site's admission are still pending, and "
-		       "`kedge pending list` shows why. To overrule it, approve each key.";
+	if (judging->skipped)
+		return judging->skipped;
 	if (judging->done && judging->verdict == VERDICT_APPROVE && judging->has_trials)
 		return "The approved changes become visible once they have passed the site's "
 		       "admission. `kedge pending list` shows those that fail.";

@@ -38,6 +38,7 @@ struct question {
 	bool full;
 	bool forgets;	   /* of `kedge undelete` */
 	bool accepts_loss; /* a decision may make Kubernetes delete a volume or dependents */
+	bool is_forced;	   /* a decision may write a value whose encryption no other object has */
 	bool is_dry_run;   /* a decision is prepared and reported, but not written */
 };
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reply.c - what all commands share: names of keys and sites, errors, and sending the reply. */
 #include "shim/base/slice.h"
+#include "sync/core/engine/gate/reads.h"
 #include "sync/core/ledger/divergence_write.h"
 #include "sync/core/ledger/lost_edits.h"
 #include "sync/core/rules/kind.h"
@@ -92,6 +93,21 @@ void reply_fail(struct reply *reply, const char *remedy, const char *format, ...
 		free(text);
 }
 
+static void fail_unreadable(struct reply *reply)
+{
+	const char *why = reply->unreadable, *remedy = NULL;
+
+	if (!why[0])
+		remedy = "`kedge pending list` shows why. Fix that cause, or reject the change";
+	else if (reads_is_doubt(bytes_of_string(why)))
+		remedy = "If the site's EncryptionConfiguration still lists that provider and key, "
+			 "add --force";
+	reply_fail(reply, remedy,
+		   "the local apiserver could not read the object, and would then fail to list its "
+		   "kind%s%s",
+		   why[0] ? ". Cause: " : "", why);
+}
+
 bool reply_error(struct reply *reply, enum err e)
 {
 	switch ((int)e) {
@@ -117,11 +133,7 @@ bool reply_error(struct reply *reply, enum err e)
 			"sync has stopped, or the site has moved to another hub");
 		break;
 	case ERR_MALFORMED:
-		reply_fail(
-			reply,
-			"`kedge pending list` shows why. Fix that cause, or reject the change",
-			"the local apiserver could not read the object, and would then fail to list"
-			" its kind");
+		fail_unreadable(reply);
 		break;
 	default:
 		reply_fail(reply, err_is_fault(e) ? "See the server's log" : NULL, "%s",
@@ -286,6 +298,13 @@ const char *reply_actor(struct reply *reply, const struct actor *actor)
 	return reply_site(reply, &actor->site);
 }
 
+bool reply_is_foreign(const struct reply *reply, const struct actor *actor)
+{
+	struct actor self = engine_self(reply->inspect->config.engine);
+
+	return memcmp(&actor->site, &self.site, SITE_BYTES) != 0;
+}
+
 void reply_add_name(struct reply *reply, json_t *names, const char *name)
 {
 	const json_t *one;
@@ -334,6 +353,7 @@ void reply_decided(void *context, enum err e)
 void reply_decide(struct reply *reply, const struct decision *decision)
 {
 	const struct inspect_config *config = &reply->inspect->config;
+	struct decision asked = *decision;
 	enum err e;
 
 	if (reply->question.is_dry_run) {
@@ -342,9 +362,11 @@ void reply_decide(struct reply *reply, const struct decision *decision)
 			out_truth(&reply->out, "dry-run", true);
 		return;
 	}
+	asked.is_forced = reply->question.is_forced;
+	asked.ret_why = &reply->unreadable;
 	reply->waits = true;
 	e = config->decide ? config->decide(config->context, decision, reply_decided, reply)
-			   : engine_decide(config->engine, decision, reply_decided, reply);
+			   : engine_decide(config->engine, &asked, reply_decided, reply);
 	if (reply_error(reply, e))
 		reply->waits = false;
 }

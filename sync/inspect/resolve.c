@@ -299,6 +299,7 @@ static void write(struct resolving *resolving, const struct visible *visible)
 		.key = resolving->report.key,
 		.seen = resolving->report.newest_revision,
 		.value = visible->value,
+		.is_foreign = reply_is_foreign(reply, &resolving->favour.actor),
 		.closes = {.columns = resolving->closes, .count = resolving->close_count},
 	};
 	enum err e = edit_raise_generation(&resolving->report, &reply->arena, &decision.value);

@@ -132,6 +132,8 @@ static void put(struct restoring *restoring, struct bytes value, const char *tex
 		.key = restoring->closed.key,
 		.seen = restoring->report.newest_revision,
 		.value = value,
+		.is_foreign =
+			reply_is_foreign(restoring->reply, &restoring->closed.sibling.dot.actor),
 	};
 
 	tell(restoring, text);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/undo/undelete.h"
 
+#include "sync/core/engine/gate/reads.h"
 #include "sync/core/engine/review/review_deleted.h"
 #include "sync/core/object/object_display.h"
 #include "sync/fleet/edit/address_pool.h"
@@ -147,6 +148,16 @@ static void forget(struct undeletion *run)
 
 static void write_next(struct undeletion *run);
 
+static const char *describe_refusal(struct undeletion *run)
+{
+	const char *why = run->reply->unreadable;
+	const char *remedy = reads_is_doubt(bytes_of_string(why))
+				     ? ". If the apiserver can read the object, add --force"
+				     : "";
+
+	return (const char *)workspace_format(&run->work, "%s%s", why, remedy).data;
+}
+
 static void on_written(void *context, enum err e)
 {
 	struct restoration *one = context;
@@ -154,6 +165,8 @@ static void on_written(void *context, enum err e)
 
 	if (e == ERR_AGAIN && one->run->is_bulk)
 		one->obstacle = "an object with this name was created meanwhile";
+	else if (e == ERR_MALFORMED && one->run->is_bulk)
+		one->obstacle = describe_refusal(one->run);
 	else if (e && one->run->is_bulk)
 		reply_fail(reply, "Some objects may be restored. Repeat the command for the others",
 			   "%s", err_text(e));
@@ -179,7 +192,9 @@ static void write_next(struct undeletion *run)
 			  &(struct decision){.key = one->entry.key,
 					     .seen = one->seen,
 					     .value = one->value,
-					     .is_automatic = true},
+					     .is_automatic = true,
+					     .is_forced = run->reply->question.is_forced,
+					     .ret_why = &run->reply->unreadable},
 			  on_written, one);
 	if (e)
 		on_written(one, e);

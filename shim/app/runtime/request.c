@@ -151,6 +151,7 @@ static void complete_question(struct request_parser *parser, struct control_requ
 	question->subject = request->argument;
 	question->form = request->to.form;
 	question->is_dry_run = request->is_dry_run;
+	question->is_forced = request->is_forced;
 	question->limit = parser->limit ? strtoul(parser->limit, &end, 10) : INSPECT_LIMIT_DEFAULT;
 	if ((end && *end) || !question->limit || question->limit > INSPECT_LIMIT_MAX)
 		refuse(parser, "--limit must be a number from 1 to %d", INSPECT_LIMIT_MAX);

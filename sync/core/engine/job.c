@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* job.c - one operation of the store at a time, in order. */
 #include "shim/store/client_wait.h"
+#include "sync/core/engine/gate/stored_forms.h"
 #include "sync/core/engine/internal.h"
 #include "sync/core/engine/key_scan.h"
 #include "sync/core/engine/scan_slice.h"
@@ -35,6 +36,7 @@ void job_free(struct job *job)
 {
 	job->engine->stage_jobs -= job->steps.changes_stage;
 	key_scans_drop(job);
+	stored_forms_free(job);
 	if (job->steps.fini)
 		job->steps.fini(job);
 	arena_fini(&job->arena);
@@ -54,13 +56,14 @@ static enum err run(struct apply *store, void *context)
 	struct job *job = context;
 	struct space_apply apply = {&job->engine->stamper->space, store};
 	const struct engine_host *host = &job->engine->config.host;
+	const int64_t first = space_revision(&apply);
 	enum err e;
 
 	/* After a pair's jump, a record would make own_end() claim the other member's revisions. */
 	if (!job->steps.is_last && host->are_writes_blocked && host->are_writes_blocked())
 		return ERR_NOT_LEADER;
 	definition_forget(&job->engine->stamper->definition);
-	e = job->steps.run(job, &apply);
+	e = stored_forms_verify(job, &apply, first, job->steps.run(job, &apply));
 	if (e && err_is_fault(e))
 		engine_note_fault(job->engine);
 	return e;
@@ -155,6 +158,8 @@ static void schedule_reveal(const struct job *job, enum err e)
 
 static void finish(struct job *job, enum err e)
 {
+	key_scans_drop(job);
+	stored_forms_free(job);
 	if (!e)
 		job->engine->reveal_pause_ms = 0;
 	else if (err_is_fault(e))
@@ -259,9 +264,15 @@ void job_add(struct job *job)
 /* Nothing of it is there, and what overtook it is in the log by now. */
 static void run_again(struct job *job)
 {
+	enum err e;
+
 	if (job->steps.overtaken)
 		job->steps.overtaken(job);
-	put_first(job);
+	e = stored_forms_prepare_rerun(job);
+	if (e)
+		finish(job, e);
+	else
+		put_first(job);
 }
 
 void job_returned(struct engine *engine, struct op *op)

@@ -15,10 +15,12 @@
 struct engine;
 struct engine_peer;
 struct job;
+struct stored_forms;
 
 struct job_steps { /* each may be NULL */
 	/* On the engine's thread, when all jobs before it are done.  Once more, after `overtaken`,
-	 * where somebody else changed a key of it first (ERR_OVERTAKEN). */
+	 * if somebody else changed a key of it first, or a check needs another run
+	 * (ERR_OVERTAKEN). */
 	enum err (*prepare)(struct job *job);
 	void (*overtaken)(struct job *job); /* forgets what came of the first try */
 	/* On the writer; NULL: the op is no OP_APPLY and is submitted as it is. */
@@ -44,6 +46,7 @@ struct job {
 	uint64_t notes_before;	  /* the stamper's notes_changed when it went to the writer */
 	bool needs_slice;   /* If `prepare` sets it, `prepare` runs again in the next slice. */
 	bool was_too_large; /* etcd refused its first run (oversize.h) */
+	struct stored_forms *forms; /* what its runs have assumed (stored_forms.h), or NULL */
 	struct job_steps steps;
 };
 

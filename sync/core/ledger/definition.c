@@ -2,6 +2,7 @@
 #include "sync/core/ledger/definition.h"
 
 #include "shim/base/grow.h"
+#include "shim/base/slice.h"
 #include "sync/core/limits.h"
 
 enum err definition_key(const struct rules *rules, const struct rules_key *key, struct arena *arena,
@@ -22,6 +23,25 @@ enum err definition_key(const struct rules *rules, const struct rules_key *key, 
 	return ERR_OK;
 }
 
+enum err definition_objects(const struct rules *rules, struct bytes key, struct arena *arena,
+			    struct bytes *ret_prefix)
+{
+	const struct bytes registry = rules_registry(rules), slash = BYTES_LITERAL("/");
+	struct bytes plural;
+
+	*ret_prefix = bytes_of(NULL, 0);
+	if (key.size < registry.size || !bytes_equal(bytes_of(key.data, registry.size), registry))
+		return ERR_OK;
+	key = bytes_of(key.data + registry.size, key.size - registry.size);
+	if (!slice_skip(&key, CRD_FOLDER))
+		return ERR_OK;
+	plural = slice_cut(&key, '.');
+	return join_in_arena(arena, (struct bytes[]){registry, key, slash, plural, slash}, 5,
+			     ret_prefix)
+		       ? ERR_OK
+		       : fault(ERR_NOMEM, "a key prefix");
+}
+
 enum err definition_read(struct definition *definition, struct space_apply *apply, struct bytes key)
 {
 	struct apply_row row;
@@ -40,17 +60,22 @@ enum err definition_read(struct definition *definition, struct space_apply *appl
 	return e;
 }
 
-bool definition_lacks(const struct definition *definition, struct bytes api_version)
+bool definition_has(const struct versions *versions, struct bytes version)
+{
+	for (size_t i = 0; i < versions->count; i++)
+		if (bytes_equal(versions->names[i], version))
+			return true;
+	return false;
+}
+
+bool definition_lacks(const struct versions *versions, struct bytes api_version)
 {
 	const uint8_t *slash =
 		api_version.size ? memchr(api_version.data, '/', api_version.size) : NULL;
 	size_t group = slash ? (size_t)(slash + 1 - api_version.data) : 0;
 	struct bytes version = bytes_of(api_version.data + group, api_version.size - group);
 
-	for (size_t i = 0; i < definition->versions.count; i++)
-		if (bytes_equal(definition->versions.names[i], version))
-			return false;
-	return group && definition->versions.count;
+	return group && versions->count && !definition_has(versions, version);
 }
 
 void definition_forget(struct definition *definition)

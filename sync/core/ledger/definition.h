@@ -5,7 +5,7 @@
  * it names, served or not.  One in another version makes each list and watch of the resource fail.
  * What has no definition here is not listed, so nothing can fail.
  *
- * Threads: definition_key() any, the rest the writer's. */
+ * Threads: what takes a struct definition is the writer's, the rest is pure. */
 #ifndef SYNC_CORE_LEDGER_DEFINITION_H
 #define SYNC_CORE_LEDGER_DEFINITION_H
 
@@ -27,11 +27,16 @@ struct definition { /* the last one that was read, good for one op; zeroed: none
 enum err definition_key(const struct rules *rules, const struct rules_key *key, struct arena *arena,
 			struct bytes *ret_key);
 
+/* The prefix of the keys of a definition's objects, in the arena; empty for any other key. */
+enum err definition_objects(const struct rules *rules, struct bytes key, struct arena *arena,
+			    struct bytes *ret_prefix);
+
 /* Reads it unless it is the last one.  `key` is copied. */
 enum err definition_read(struct definition *definition, struct space_apply *apply,
 			 struct bytes key);
+bool definition_has(const struct versions *versions, struct bytes version);
 /* api_version: "example.com/v2".  False where that is not known for certain. */
-bool definition_lacks(const struct definition *definition, struct bytes api_version);
+bool definition_lacks(const struct versions *versions, struct bytes api_version);
 /* When an op begins, and when a row of the key is written. */
 void definition_forget(struct definition *definition);
 

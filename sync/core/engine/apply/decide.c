@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/engine/apply/decide.h"
 
+#include "sync/core/engine/gate/reads.h"
 #include "sync/core/engine/internal.h"
 #include "sync/core/ledger/held_record.h"
 #include "sync/core/ledger/lost_edits.h"
+
+#include <stdio.h>
 
 struct decide_job {
 	struct job job;
 	struct decision decision; /* in the job's arena */
 	decided_fn *fn;		  /* NULL once called */
 	void *context;
+	char why[DECISION_WHY_BYTES];
 };
 
 /* --- on the writer ---------------------------------------------------------------------------- */
@@ -112,19 +116,38 @@ enum err decide_delete(struct engine *engine, struct space_apply *apply, struct 
 
 /* --- the job ---------------------------------------------------------------------------------- */
 
+static enum err check_readable(struct decide_job *job, struct open_key *open)
+{
+	const struct decision *decision = &job->decision;
+	struct bytes why;
+	enum err e;
+
+	if (decision->is_forced)
+		reads_overrule(job->job.engine, decision->value);
+	e = reads_check_decision(job->job.engine, open, decision->value, decision->is_foreign,
+				 &why);
+	if (e || !why.size)
+		return e;
+	snprintf(job->why, sizeof(job->why), "%.*s", (int)why.size, (const char *)why.data);
+	return ERR_MALFORMED;
+}
+
 static enum err run_decide(struct job *base, struct space_apply *apply)
 {
-	const struct decision *decision = &container_of(base, struct decide_job, job)->decision;
-	struct apply_row row;
-	enum err e = space_get(apply, decision->key, &row);
+	struct decide_job *job = container_of(base, struct decide_job, job);
+	const struct decision *decision = &job->decision;
+	struct open_key open;
+	enum err e = key_open(base->engine->stamper, apply, decision->key, &open);
 
-	if (e)
-		return e;
-	if (row.newest_revision != decision->seen)
-		return ERR_AGAIN;
-	e = decision->kind == DECISION_PUT
-		    ? put(base->engine, apply, decision, &row, &base->arena)
-		    : decide_write(base->engine, apply, decision, &row, true);
+	if (!e && open.row.newest_revision != decision->seen)
+		e = ERR_AGAIN;
+	if (!e && decision->kind == DECISION_PUT)
+		e = check_readable(job, &open);
+	if (!e)
+		e = decision->kind == DECISION_PUT
+			    ? put(base->engine, apply, decision, &open.row, &open.arena)
+			    : decide_write(base->engine, apply, decision, &open.row, true);
+	key_close(&open);
 	return e ? e : acknowledge(base->engine, apply, decision);
 }
 
@@ -133,6 +156,8 @@ static void answer(struct decide_job *job, enum err e)
 	decided_fn *fn = job->fn;
 
 	job->fn = NULL;
+	if (fn && job->decision.ret_why)
+		memcpy(*job->decision.ret_why, job->why, sizeof(job->why));
 	if (fn)
 		fn(job->context, e);
 }

@@ -6,13 +6,16 @@
  *
  * Threads: decide_anew() is the writer's, all else the engine's.  The callback comes when the
  * decision is durable, or with STOPPED when the engine ends before.
- * Errors, by the callback: AGAIN; what the store answers. */
+ * Errors, by the callback: AGAIN; MALFORMED for a value that the local apiserver could not read
+ * (reads.h); what the store answers. */
 #ifndef SYNC_ENGINE_DECIDE_H
 #define SYNC_ENGINE_DECIDE_H
 
 #include "sync/core/engine/engine.h"
 #include "sync/core/ledger/key.h"
 #include "sync/core/merge/visible.h"
+
+#define DECISION_WHY_BYTES 1024
 
 enum decision_kind {
 	DECISION_PUT,	 /* the value, with the lease that the key has */
@@ -26,6 +29,10 @@ struct decision {
 	struct bytes value;
 	struct write_closes closes; /* of PUT, beside what differs */
 	bool is_automatic; /* It counts as a client's write: no notice, and nothing to undo. */
+	bool is_foreign;   /* Another site has written the value. */
+	bool is_forced;	   /* The person overrules the doubts of reads.h. */
+	/* If not NULL, this gets the reason of MALFORMED just before the callback. */
+	char (*ret_why)[DECISION_WHY_BYTES];
 };
 
 typedef void decided_fn(void *context, enum err e);

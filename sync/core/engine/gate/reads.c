@@ -39,7 +39,8 @@ static bool take_unread(void *context, struct bytes key, struct bytes value)
 	struct held_record held;
 
 	return !held_record_decode(value, &held) || held.cause != HELD_UNFIT ||
-	       (!held.with.size && !unread->all) || pass_add(&unread->pass, key);
+	       reads_is_reason(held.why) || (!held.with.size && !unread->all) ||
+	       pass_add(&unread->pass, key);
 }
 
 static enum err newest_definition(struct engine *engine, int64_t *ret_newest)

@@ -3,32 +3,18 @@
 
 #include "shim/base/grow.h"
 #include "sync/core/codec/service.h"
-#include "sync/core/codec/value.h"
 #include "sync/core/engine/gate/ignore.h"
 #include "sync/core/engine/internal.h"
 #include "sync/core/engine/key_scan.h"
 #include "sync/core/rules/site_secrets.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Stored in held records and recognized there, so these beginnings must never change. */
-#define KEY_MARK "unused encryption key"
+/* Stored in held records and recognized there, so this beginning must never change. */
 #define SERVICE_MARK "allocated twice"
 
 #define WHY_BYTES 1024
-#define KEY_NAMES_MAX 16 /* A rotation uses two.  With more, every key counts as used. */
-
-struct key_usage {
-	struct key_usage *next;
-	struct bytes prefix;
-	struct bytes wanted; /* If empty, all objects are read. */
-	struct bytes names[KEY_NAMES_MAX];
-	size_t count;
-	bool has_objects;
-	bool is_complete; /* Otherwise the scan stopped at the name that was wanted. */
-};
 
 bool survey_applies(const struct engine *engine)
 {
@@ -37,7 +23,7 @@ bool survey_applies(const struct engine *engine)
 
 bool survey_is_reason(struct bytes why)
 {
-	return slice_skip(&why, KEY_MARK) || slice_skip(&why, SERVICE_MARK);
+	return slice_skip(&why, SERVICE_MARK);
 }
 
 struct bytes survey_resource_prefix(const struct scope *scope, struct bytes key)
@@ -61,101 +47,6 @@ enum err survey_scan(struct engine *engine, struct bytes prefix, bool with_value
 	}
 	store_keys_close(keys);
 	return e;
-}
-
-static enum err keep_reason(const char *why, struct arena *arena, struct bytes *ret_why)
-{
-	return arena_copy(arena, bytes_of_string(why), ret_why) ? ERR_OK
-								: fault(ERR_NOMEM, "a reason");
-}
-
-/* --- encryption keys -------------------------------------------------------------------------- */
-
-/* Such as "aescbc:v1:key1"; empty if the value is not encrypted. */
-static struct bytes key_name_of(struct bytes value)
-{
-	struct bytes rest = value;
-	struct value_kind kind;
-
-	/* value_kind() needs no memory for an encrypted value. */
-	if (!slice_skip(&rest, "k8s:enc:") || value_kind(value, NULL, &kind))
-		return bytes_of(NULL, 0);
-	return kind.key_name;
-}
-
-static bool is_used(const struct key_usage *usage, struct bytes name)
-{
-	for (size_t i = 0; i < usage->count; i++)
-		if (bytes_equal(usage->names[i], name))
-			return true;
-	return usage->count == KEY_NAMES_MAX;
-}
-
-static struct key_usage *find_usage(const struct survey *survey, struct bytes prefix)
-{
-	struct key_usage *usage = survey->key_usages;
-
-	while (usage && !bytes_equal(usage->prefix, prefix))
-		usage = usage->next;
-	return usage;
-}
-
-static enum err note_key_name(struct key_scan *scan, const struct keys_row *row)
-{
-	struct key_usage *usage = scan->context;
-	struct bytes name = row->live ? key_name_of(row->value) : bytes_of(NULL, 0);
-
-	usage->has_objects |= row->live;
-	if (!name.size || is_used(usage, name))
-		return ERR_OK;
-	assert(usage->count < KEY_NAMES_MAX);
-	scan->is_done = bytes_equal(name, usage->wanted);
-	usage->is_complete = !scan->is_done;
-	return arena_copy(&scan->job->arena, name, &usage->names[usage->count++])
-		       ? ERR_OK
-		       : fault(ERR_NOMEM, "the name of an encryption key");
-}
-
-/* The scan stops at the wanted name, which is nearly always that of the first object. */
-static enum err survey_keys(struct survey *survey, struct job *job, struct bytes prefix,
-			    struct bytes wanted)
-{
-	struct key_usage *usage = find_usage(survey, prefix);
-
-	if (usage) {
-		if (!bytes_equal(usage->wanted, wanted))
-			usage->wanted.size = 0;
-		return ERR_OK;
-	}
-	usage = arena_calloc(&job->arena, 1, sizeof(*usage));
-	if (!usage || !arena_copy(&job->arena, prefix, &usage->prefix))
-		return fault(ERR_NOMEM, "the encryption keys of a resource");
-	usage->wanted = wanted;
-	usage->is_complete = true;
-	usage->next = survey->key_usages;
-	survey->key_usages = usage;
-	return key_scan_add(job, prefix,
-			    (struct key_scan){.visit = note_key_name, .context = usage});
-}
-
-static enum err check_key(const struct survey *survey, const struct reading *reading,
-			  struct arena *arena, struct bytes *ret_why)
-{
-	struct bytes prefix = survey_resource_prefix(reading->stamper->scope, reading->key);
-	const struct key_usage *usage = find_usage(survey, prefix);
-	struct bytes name = key_name_of(reading->visible->value);
-	char why[WHY_BYTES];
-
-	if (!name.size || !usage || !usage->is_complete || is_used(usage, name) ||
-	    (!usage->has_objects && !survey->is_resync))
-		return ERR_OK;
-	snprintf(why, sizeof(why),
-		 KEY_MARK
-		 ": no object of this kind at the site is encrypted with %.*s. Give the "
-		 "twin's apiserver the site's EncryptionConfiguration and write the object "
-		 "again, or approve it if the site's apiserver has that key",
-		 name.size < 256 ? (int)name.size : 256, (const char *)name.data);
-	return keep_reason(why, arena, ret_why);
 }
 
 /* --- Services --------------------------------------------------------------------------------- */
@@ -294,55 +185,19 @@ static void check_allocation(void *context, const char *text)
 	}
 }
 
-/* --- both ------------------------------------------------------------------------------------- */
-
 enum err survey_for_key(struct survey *survey, struct job *job, struct bytes key)
 {
-	const struct scope *scope = job->engine->stamper->scope;
-	enum err e =
-		survey_keys(survey, job, survey_resource_prefix(scope, key), bytes_of(NULL, 0));
-
-	return e || !is_service(scope, key) ? e : survey_services(survey, job);
-}
-
-/* A delta hides the name of its key.  Only one against an encrypted value can give such a value,
- * because ciphertext has nothing in common with plain text. */
-static enum err is_encrypted_delta(struct engine *engine, const struct entry *entry, bool *ret_is)
-{
-	struct apply_row row;
-	struct arena arena;
-	enum err e;
-
-	arena_init(&arena, KEY_ARENA_BYTES);
-	e = space_key_at(&engine->reader, entry->key, store_settled(engine->store), &arena, &row);
-	*ret_is = !e && row.live && key_name_of(row.kv.value).size;
-	arena_fini(&arena);
-	return e;
-}
-
-static enum err survey_for_entry(struct survey *survey, struct job *job, const struct entry *entry)
-{
-	struct engine *engine = job->engine;
-	const struct scope *scope = engine->stamper->scope;
-	struct bytes name = entry->is_delta ? bytes_of(NULL, 0) : key_name_of(entry->value);
-	bool is_encrypted = name.size;
-	enum err e = entry->is_delta ? is_encrypted_delta(engine, entry, &is_encrypted) : ERR_OK;
-
-	if (!e && is_encrypted)
-		e = survey_keys(survey, job, survey_resource_prefix(scope, entry->key), name);
-	return e || !is_service(scope, entry->key) ? e : survey_services(survey, job);
+	return is_service(job->engine->stamper->scope, key) ? survey_services(survey, job) : ERR_OK;
 }
 
 enum err survey_for_entries(struct survey *survey, struct job *job, const struct entry *entries,
 			    size_t count)
 {
-	const struct engine *engine = job->engine;
 	enum err e = ERR_OK;
 
-	survey->is_resync = engine->asking || engine->reveal;
-	for (size_t i = 0; !e && survey_applies(engine) && i < count; i++)
+	for (size_t i = 0; !e && survey_applies(job->engine) && i < count; i++)
 		if (entries[i].live)
-			e = survey_for_entry(survey, job, &entries[i]);
+			e = survey_for_key(survey, job, entries[i].key);
 	return e;
 }
 
@@ -352,14 +207,15 @@ enum err survey_check(const struct survey *survey, const struct reading *reading
 	const struct scope *scope = reading->stamper->scope;
 	struct service_check check = {.survey = survey, .reading = reading, .row = row};
 
-	if ((!survey->key_usages && !survey->has_services) || !reading->visible->present ||
+	if (!survey->has_services || !reading->visible->present ||
+	    !is_service(scope, reading->key) ||
 	    shown_equal(visible_shown(reading->visible), key_shown(row)) ||
 	    !ignore_is_from_cloud(scope, reading->state))
 		return ERR_OK;
-	if (is_service(scope, reading->key))
-		service_visit_allocations(reading->visible->value, check_allocation, &check);
-	if (check.e)
+	service_visit_allocations(reading->visible->value, check_allocation, &check);
+	if (check.e || !check.why[0])
 		return check.e;
-	return check.why[0] ? keep_reason(check.why, arena, ret_why)
-			    : check_key(survey, reading, arena, ret_why);
+	return arena_copy(arena, bytes_of_string(check.why), ret_why)
+		       ? ERR_OK
+		       : fault(ERR_NOMEM, "a reason");
 }

@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* survey.h - what a site's own objects say about a change from the cloud.
+/* survey.h - what a site's own Services say about a Service from the cloud.
  *
- * The apiserver of a twin does not know the site's EncryptionConfiguration, and allocates node
- * ports and cluster IPs by itself.  So a site holds (gate.h) a value written in the cloud if
- *
- * - its encryption key is used by no object of that resource at the site.  A single value that the
- *   apiserver cannot decrypt makes every list of the resource fail;
- * - it gives a Service a node port or cluster IP that another Service of the site has.
+ * The apiserver of a twin allocates node ports and cluster IPs by itself.  So a site holds (gate.h)
+ * a value written in the cloud if it gives a Service one that another Service of the site has.
  *
  * The writer sees one key at a time, so the other objects are surveyed before a job runs.  review.h
  * applies a held value when the objection has gone.
@@ -22,7 +18,6 @@
 struct engine;
 struct entry;
 struct job;
-struct key_usage;
 
 struct service_allocation {
 	const char *text; /* see sync/core/codec/service.h */
@@ -31,8 +26,6 @@ struct service_allocation {
 };
 
 struct survey {
-	struct key_usage *key_usages; /* a list, with one element for each resource */
-	bool is_resync;		      /* More of the site's objects may be about to arrive. */
 	bool has_services;
 	struct service_allocation *allocations; /* sorted by text, then by key */
 	size_t allocation_count;

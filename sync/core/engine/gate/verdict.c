@@ -22,6 +22,21 @@ struct verdict_job {
 
 /* --- on the writer ---------------------------------------------------------------------------- */
 
+/* This site once had the version, so only what is certain speaks against it. */
+static enum err take_version(struct engine *engine, struct open_key *open, struct shown version)
+{
+	struct bytes why = {0};
+	enum err e = ERR_OK;
+
+	if (version.present) {
+		reads_overrule(engine, version.value);
+		e = reads_check_decision(engine, open, version.value, false, &why);
+	}
+	if (e || why.size)
+		return e ? e : ERR_MALFORMED;
+	return decide_value(engine, open, version);
+}
+
 enum err verdict_apply(struct engine *engine, enum verdict verdict, struct open_key *open)
 {
 	struct decision no = {.key = open->key, .closes = {.all = true}};
@@ -34,7 +49,7 @@ enum err verdict_apply(struct engine *engine, enum verdict verdict, struct open_
 	if (e)
 		return e;
 	if (verdict == VERDICT_APPROVE && mismatch_of(&held))
-		return decide_value(engine, open, mismatch_peer_version(&held));
+		return take_version(engine, open, mismatch_peer_version(&held));
 	return verdict == VERDICT_APPROVE ? show_key(engine, open, true)
 					  : decide_anew(engine, open->apply, &no);
 }

@@ -60,7 +60,7 @@ static enum err review_key(struct conflict_review *review, struct space_apply *a
 	if (!e && !open.row.is_lost)
 		e = key_read_state(&open, NULL);
 	if (!e && has_winner)
-		e = helm_winner_apply(&review->winner, &open);
+		e = helm_winner_apply(review->job.engine, &review->winner, &open);
 	change.before = change.after = &open.state;
 	if (!e && state_is_settled(&open.state)) {
 		atomic_fetch_add(&stamper->notes_changed, 1);

@@ -122,7 +122,6 @@ static enum err take_poll(struct release_poll *poll, struct arena *arena)
 	return e ? e : poll->e;
 }
 
-/* The survey can read all Secrets, so a record that is effective already does without it. */
 static enum err choose(struct helm_winner *winner, struct job *job, const struct key_report *record,
 		       const struct dot *birth)
 {
@@ -130,10 +129,9 @@ static enum err choose(struct helm_winner *winner, struct job *job, const struct
 	struct visible visible;
 	enum err e = state_visible(&state, &record->policy.policy, &job->arena, &visible);
 
-	if (e || bytes_equal(visible.value, record->value))
-		return e;
-	winner->birth = *birth;
-	return survey_for_key(&winner->survey, job, winner->key);
+	if (!e && !bytes_equal(visible.value, record->value))
+		winner->birth = *birth;
+	return e;
 }
 
 enum err helm_winner_find(struct helm_winner *winner, struct job *job)
@@ -175,10 +173,12 @@ enum err helm_winner_find(struct helm_winner *winner, struct job *job)
 /* --- the site's write ------------------------------------------------------------------------- */
 
 /* The gates have not judged a record that was not effective. */
-static enum err passes_gates(const struct helm_winner *winner, struct open_key *open,
+static enum err passes_gates(struct engine *engine, struct open_key *open,
 			     const struct reading *reading, bool *ret_passes)
 {
 	const struct gates *gates = open->stamper->config.gates;
+	const struct reading whole = {open->stamper, open->apply, open->key, &open->state,
+				      reading->visible};
 	struct held_record held;
 	bool is_forged = false;
 	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
@@ -186,11 +186,9 @@ static enum err passes_gates(const struct helm_winner *winner, struct open_key *
 	if (!e && !held.why.size)
 		gate_refuse(open, &held);
 	if (!e && !held.why.size)
-		e = reads_check(reading, &open->arena, &held);
+		e = reads_check(engine, &whole, &open->row, &open->arena, &held);
 	if (!e && !held.why.size)
 		e = limit_check(reading, &open->row, false, &open->arena, &held.why);
-	if (!e && !held.why.size)
-		e = survey_check(&winner->survey, reading, &open->row, &open->arena, &held.why);
 	if (!e)
 		e = gate_is_forged(&open->row, reading->visible, &open->arena, &is_forged);
 	*ret_passes = !e && !held.why.size && !is_forged &&
@@ -228,7 +226,8 @@ static enum err write_winner(struct open_key *open, const struct state *state,
 	return e;
 }
 
-enum err helm_winner_apply(const struct helm_winner *winner, struct open_key *open)
+enum err helm_winner_apply(struct engine *engine, const struct helm_winner *winner,
+			   struct open_key *open)
 {
 	const struct state state = {(struct birth *)state_birth(&open->state, &winner->birth), 1};
 	struct visible visible;
@@ -242,6 +241,6 @@ enum err helm_winner_apply(const struct helm_winner *winner, struct open_key *op
 	e = key_visible(open->stamper, open->key, &state, &open->arena, &visible);
 	if (e || !visible.present)
 		return e;
-	e = passes_gates(winner, open, &reading, &passes);
+	e = passes_gates(engine, open, &reading, &passes);
 	return passes ? write_winner(open, &state, &visible) : e;
 }

@@ -21,12 +21,12 @@
 struct helm_winner {	  /* The caller sets the key, and zeroes the rest. */
 	struct bytes key; /* of the record */
 	struct dot birth; /* that has to become effective; its revision is 0 if none has to */
-	struct survey survey;
 };
 
-/* In the `prepare` of a job, to which it may add scans. */
+/* In the `prepare` of a job. */
 enum err helm_winner_find(struct helm_winner *winner, struct job *job);
 /* On the writer, for a key whose state has been read.  It updates that state. */
-enum err helm_winner_apply(const struct helm_winner *winner, struct open_key *open);
+enum err helm_winner_apply(struct engine *engine, const struct helm_winner *winner,
+			   struct open_key *open);
 
 #endif

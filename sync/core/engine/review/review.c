@@ -2,6 +2,7 @@
 #include "sync/core/engine/review/review.h"
 
 #include "shim/base/slice.h"
+#include "sync/core/engine/gate/delivered.h"
 #include "sync/core/engine/gate/gate.h"
 #include "sync/core/engine/gate/held_index.h"
 #include "sync/core/engine/gate/limit.h"
@@ -49,11 +50,12 @@ struct review_job {
 	int64_t revision;
 	struct bytes prefix; /* of the objects on which the last held key depends */
 	bool has_prefix_changed;
+	bool has_new_receipt;
 	enum err e;
 };
 
-/* The key is reviewed if an object with the prefix has changed. */
-static enum err take_key(struct review_job *job, struct bytes key, struct bytes prefix)
+/* The key is reviewed if an object with the prefix has changed, or if it `is_due`. */
+static enum err take_key(struct review_job *job, struct bytes key, struct bytes prefix, bool is_due)
 {
 	struct engine *engine = job->job.engine;
 	struct arena *arena = &job->job.arena;
@@ -66,7 +68,7 @@ static enum err take_key(struct review_job *job, struct bytes key, struct bytes 
 		e = has_changed(engine, prefix, engine->review.held_revision,
 				&job->has_prefix_changed);
 	}
-	if (e || !job->has_prefix_changed)
+	if (e || !(job->has_prefix_changed || is_due))
 		return e;
 	if (!job->keys)
 		job->keys = arena_calloc(arena, REVIEWED_KEYS_MAX, sizeof(*job->keys));
@@ -85,12 +87,14 @@ static bool take_held(void *context, struct bytes key, struct bytes record)
 
 	if (!held_record_decode(record, &held))
 		return true;
-	if (survey_is_reason(held.why)) {
-		job->e = take_key(job, key, survey_resource_prefix(scope, key));
+	if (survey_is_reason(held.why) || reads_is_reason(held.why)) {
+		job->e = take_key(job, key,
+				  held.with.size ? held.with : survey_resource_prefix(scope, key),
+				  job->has_new_receipt && slice_skip(&held.why, READS_PLAIN_MARK));
 	} else if (limit_awaits_label(held.why)) {
 		snprintf(namespaces, sizeof(namespaces), "%.*snamespaces/", (int)registry.size,
 			 (const char *)registry.data);
-		job->e = take_key(job, key, bytes_of_string(namespaces));
+		job->e = take_key(job, key, bytes_of_string(namespaces), false);
 	}
 	return !job->e && job->count < REVIEWED_KEYS_MAX;
 }
@@ -106,28 +110,52 @@ static bool needs_approval(const struct open_key *open)
 		 slice_is(scope_key(open->stamper->scope, open->key).resource, "secrets")));
 }
 
-static enum err review_key(struct review_job *job, struct open_key *open)
+static enum err check_services(struct review_job *job, struct open_key *open, struct bytes *ret_why)
 {
 	struct visible visible;
 	const struct reading reading = {open->stamper, open->apply, open->key, &open->state,
 					&visible};
+	enum err e = key_read_state(open, NULL);
+
+	if (!e)
+		e = key_visible(open->stamper, open->key, &open->state, &open->arena, &visible);
+	return e ? e : survey_check(&job->survey, &reading, &open->row, &open->arena, ret_why);
+}
+
+/* The new reason lets `approve --all` take the change. */
+static enum err ask_for_approval(struct open_key *open, struct held_record *held)
+{
+	const struct bytes why = BYTES_LITERAL(READS_APPROVAL_MARK
+					       ": the gates in the rule file require an approval");
+
+	if (bytes_equal(held->why, why))
+		return ERR_OK;
+	held->why = why;
+	return held_record_put(open->stamper, open->apply, open->key, held);
+}
+
+static enum err review_key(struct review_job *job, struct open_key *open)
+{
+	struct engine *engine = job->job.engine;
 	struct held_record held;
 	struct bytes why = {0};
+	bool is_unreadable = false;
 	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
 
 	if (!e && limit_awaits_label(held.why) && !needs_approval(open))
-		return show_key(job->job.engine, open, false);
-	if (e || !survey_is_reason(held.why) || needs_approval(open))
+		return show_key(engine, open, false);
+	if (e || open->row.is_lost ||
+	    !(reads_is_reason(held.why) || (survey_is_reason(held.why) && !needs_approval(open))))
 		return e;
-	e = key_read_state(open, NULL);
-	if (!e)
-		e = key_visible(open->stamper, open->key, &open->state, &open->arena, &visible);
-	if (!e)
-		e = survey_check(&job->survey, &reading, &open->row, &open->arena, &why);
-	if (e || why.size)
+	e = check_services(job, open, &why);
+	if (!e && !why.size)
+		e = show_hold_unreadable(engine, open, &is_unreadable);
+	if (e || why.size || is_unreadable)
 		return e;
+	if (needs_approval(open))
+		return ask_for_approval(open, &held);
 	e = held_record_drop(open->stamper, open->apply, open->key);
-	return e ? e : show_key(job->job.engine, open, false);
+	return e ? e : show_key(engine, open, false);
 }
 
 static enum err run_review(struct job *base, struct space_apply *apply)
@@ -158,12 +186,19 @@ static void review_held(struct engine *engine)
 	static const struct job_steps steps = {
 		.prepare = held_index_prepare, .run = run_review, .done = review_done};
 	struct review_job *job = job_new(engine, &steps, sizeof(*job));
+	const uint64_t scope_changes = atomic_load(&engine->stamper->scope_changes);
 	enum err e;
 
 	if (!job)
 		return;
 	job->revision = store_settled(engine->store);
-	e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), take_held, job);
+	if (engine->review.scope_changes != scope_changes) /* Another value may be effective. */
+		engine->review.held_revision = 0;
+	engine->review.scope_changes = scope_changes;
+	e = has_changed(engine, BYTES_LITERAL(DELIVERED_RECEIPTS), engine->review.held_revision,
+			&job->has_new_receipt);
+	if (!e)
+		e = engine_records(&engine->reader, RECORD_HELD, bytes_of(NULL, 0), take_held, job);
 	if (e || job->e)
 		job_fail(&job->job, e ? e : job->e);
 	else if (job->count)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* review.h - periodic checks of a twin's objects, at the site and at the hub.
  *
- * At a site, the review applies the changes that survey.h held once the objection has gone, the
- * workloads that limit.h held until their namespace had its label, and held deletions whose
+ * At a site, the review applies the changes that survey.h or stored_forms.h held once the
+ * objection has gone, the workloads that limit.h held until their namespace had its label, and held deletions whose
  * cause is gone.  It also reports a node port or cluster IP that the site's apiserver
  * allocated to a second Service.  That happens if the apiserver has not yet noticed a Service from
  * the cloud.  Finally, it copies between delivered APIServices and their carriers (carrier_copy.h).
@@ -29,6 +29,8 @@
 /* The default of kube-apiserver's --event-ttl. */
 #define REVIEW_ORPHAN_AGE_MS (INT64_C(3600) * 1000)
 
+#define REVIEW_OVERRULED_MAX 16 /* An operator approves them one by one. */
+
 struct engine;
 struct kv;
 struct open_key;
@@ -46,6 +48,10 @@ struct review_state {
 	size_t guards_done;	   /* The next review skips this many guarded deletions. */
 	uint64_t merges_seen;	   /* clock_versions at the last review of mass deletions */
 	struct review_tally carriers; /* of APIServices and their carriers */
+	uint64_t scope_changes;	      /* of the stamper, at the last review of held keys */
+	uint64_t
+		overruled[REVIEW_OVERRULED_MAX]; /* the writer's: the digests of reads_overrule() */
+	size_t overruled_count;
 	struct twin_review twin;
 	struct deleted_review deleted;
 	bool has_checked_upgrade;
