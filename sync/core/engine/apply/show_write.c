@@ -151,6 +151,52 @@ static enum err hold_change(struct engine *engine, struct open_key *open,
 	return held_record_put(open->stamper, open->apply, open->key, &record);
 }
 
+/* The change becomes unfit, so that its hold ends when it is readable. */
+static enum err hold_unreadable(struct open_key *open, const struct held_record *unfit)
+{
+	struct held_record former;
+	enum err e = held_record_get(open->stamper, open->apply, open->key, &former);
+
+	if (e || bytes_equal(former.why, unfit->why))
+		return e;
+	e = end_view(open);
+	return e ? e : held_record_put(open->stamper, open->apply, open->key, unfit);
+}
+
+/* An approval overrules only a doubt that the operator could see as the reason of the hold. */
+static enum err check_readable(struct engine *engine, struct open_key *open,
+			       const struct reading *reading, bool asked, struct held_record *unfit)
+{
+	struct held_record former = {0};
+	enum err e =
+		asked ? held_record_get(open->stamper, open->apply, open->key, &former) : ERR_OK;
+
+	if (reads_is_doubt(former.why))
+		reads_overrule(engine, reading->visible->value);
+	if (!e)
+		e = reads_check(engine, reading, &open->row, &open->arena, unfit);
+	if (e || !asked || !unfit->why.size)
+		return e;
+	e = hold_unreadable(open, unfit);
+	return e ? e : ERR_MALFORMED;
+}
+
+enum err show_hold_unreadable(struct engine *engine, struct open_key *open, bool *ret_is_held)
+{
+	struct visible visible;
+	const struct reading reading = {open->stamper, open->apply, open->key, &open->state,
+					&visible};
+	struct held_record unfit = {0};
+	enum err e = key_read_state(open, NULL);
+
+	if (!e)
+		e = key_visible(open->stamper, open->key, &open->state, &open->arena, &visible);
+	if (!e)
+		e = reads_check(engine, &reading, &open->row, &open->arena, &unfit);
+	*ret_is_held = unfit.why.size;
+	return e || !unfit.why.size ? e : hold_unreadable(open, &unfit);
+}
+
 static enum err show(struct engine *engine, struct open_key *open, bool asked, bool is_released)
 {
 	struct visible visible;
@@ -178,9 +224,7 @@ static enum err show(struct engine *engine, struct open_key *open, bool asked, b
 		e = gate_keeps(open, &keeps);
 	if (keeps)
 		return e ? e : ignore_held(open, &visible);
-	if (!e)
-		e = reads_check(&reading, &open->arena, &unfit);
-	if (e || forged || (asked && unfit.why.size))
+	if (e || forged)
 		return e || !asked ? e : ERR_MALFORMED;
 	is_changed = !shown_equal(visible_shown(&visible), key_shown(&open->row));
 	if (!asked && is_changed && !unfit.why.size)
@@ -192,6 +236,8 @@ static enum err show(struct engine *engine, struct open_key *open, bool asked, b
 		gate_refuse(open, &unfit);
 	if (!asked && is_changed && !unfit.why.size && engine->running->was_too_large)
 		unfit.why = OVERSIZE_WHY;
+	if (!e && !unfit.why.size)
+		e = check_readable(engine, open, &reading, asked, &unfit);
 	if (!e && is_changed && !is_released)
 		e = hold_change(engine, open, &visible, &unfit);
 	if (e || unfit.why.size) /* clients keep seeing the old value */

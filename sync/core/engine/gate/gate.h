@@ -193,6 +193,9 @@ enum err show_dependent(struct engine *engine, struct open_key *open);
 /* The same with `asked`, for a deletion that the review releases.  The breaker keeps its count. */
 enum err show_reviewed(struct engine *engine, struct open_key *open);
 
+/* If the key's effective value is unreadable (reads.h), that becomes the reason of its hold. */
+enum err show_hold_unreadable(struct engine *engine, struct open_key *open, bool *ret_is_held);
+
 /* Whether a key goes on being held when all is shown anew: it waits for a person, others may not
  * write it, or it came against the direction in which the rules still let it travel alone. */
 enum err gate_keeps(const struct open_key *open, bool *ret_keeps);

@@ -141,9 +141,7 @@ static enum err find_unfit(struct merge *merge, const struct passing *passing, b
 	bool forged;
 	enum err e = gate_is_forged(passing->row, passing->visible, &merge->arena, &forged);
 
-	if (!e)
-		e = reads_check(&reading, &merge->arena, held);
-	if (e || held->why.size)
+	if (e)
 		return e;
 	held->why = ignore_reconciled(merge->engine->stamper, passing->entry->key, passing->row,
 				      passing->merged, passing->visible);
@@ -162,7 +160,9 @@ static enum err find_unfit(struct merge *merge, const struct passing *passing, b
 	else
 		e = survey_check(&merge->gating->survey, &reading, passing->row, &merge->arena,
 				 &held->why);
-	return e;
+	return e || held->why.size
+		       ? e
+		       : reads_check(merge->engine, &reading, passing->row, &merge->arena, held);
 }
 
 /* --- changes made while disconnected ---------------------------------------------------------- */

@@ -254,15 +254,18 @@ static enum err release_key(struct release_job *job, struct space_apply *apply, 
 	if (job->unreadable.size) {
 		held.why = BYTES_LITERAL("the local apiserver cannot read the object");
 		held.prerequisites = bytes_of(NULL, 0);
-		return held_record_put(engine->stamper, apply, key, &held);
+		e = held_record_put(engine->stamper, apply, key, &held);
 	}
+	if (e)
+		return e;
 	e = key_open(engine->stamper, apply, key, &open);
 	if (!e)
 		e = space_note(apply, key);
 	if (!e)
-		e = show_dependent(engine, &open);
+		e = job->unreadable.size ? show_hold_unreadable(engine, &open, &(bool){false})
+					 : show_dependent(engine, &open);
 	key_close(&open);
-	if (e != ERR_MALFORMED)
+	if (e != ERR_MALFORMED || job->unreadable.size)
 		return e;
 	job->unreadable = key;
 	return ERR_OVERTAKEN;
