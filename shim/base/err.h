@@ -167,7 +167,11 @@ enum status {
 	X(CLUSTER_IS_JOINED, ANSWER, STATUS_FAILED_PRECONDITION, \
 	  "kedge: this range deletion would erase the cluster both at the site and in its twin." \
 	  " To clear a site, run `kedge leave` there first. To erase a twin, run" \
-	  " `kedge site remove NAME --purge` at the hub")
+	  " `kedge site remove NAME --purge` at the hub") \
+	X(SITE_ENCRYPTS, ANSWER, STATUS_FAILED_PRECONDITION, \
+	  "kedge: cannot store an unencrypted Secret, because the site encrypts all its Secrets" \
+	  " and may be unable to read it. Run `kedge twin` with the site's" \
+	  " --encryption-provider-config")
 
 enum err {
 #define ERR_ENUM(name, kind, status, text) ERR_##name,

@@ -8,6 +8,7 @@
 #include "sync/core/ledger/stamper.h"
 #include "sync/core/ledger/stampers.h"
 #include "sync/fleet/layout.h"
+#include "sync/fleet/secret_guard.h"
 #include "sync/host/watermark.h"
 #include "sync/kube/claim_guard.h"
 #include "sync/kube/takeover_guard.h"
@@ -37,6 +38,8 @@ static enum err check_put(void *context, struct apply *apply, struct bytes key, 
 	const struct program *program = context;
 	enum err e = takeover_guard_check(apply, key, value);
 
+	if (!e && is_of_twin(program, key))
+		e = secret_guard_check(apply, key, value);
 	if (e || !program->keeper)
 		return e;
 	e = claim_guard_check(apply, key, value);

@@ -47,11 +47,12 @@ static int check_encryption(struct twin_session *twin)
 				      twin->problem))
 		return cannot_open(twin, twin->problem);
 	if (is_encrypted)
-		plain_line(stderr,
-			   "kedge: warning: %s encrypts its Secrets. Without "
-			   "--encryption-provider-config,"
-			   " you cannot read them, and Secrets that you create are not encrypted.",
-			   twin->site);
+		plain_line(
+			stderr,
+			"kedge: warning: %s encrypts its Secrets. Without "
+			"--encryption-provider-config,"
+			" you cannot read them, and new Secrets are refused or held for approval.",
+			twin->site);
 	return EXIT_OK;
 }
 
