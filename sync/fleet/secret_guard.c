@@ -50,7 +50,7 @@ static enum err check_annotation(struct apply *apply, struct bytes site)
 	e = apply_get_or_lost(apply, bytes_of_string(key), &row);
 	if (e)
 		return e;
-	object = stored_json(row.kv.value);
+	object = stored_json_parse(row.kv.value);
 	answer = json_string_value(json_object_get(object_json_at(object, "metadata.annotations"),
 						   UNENCRYPTED_ANNOTATION));
 	e = answer && !strcmp(answer, "allow") ? ERR_OK : ERR_SITE_ENCRYPTS;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* secret_guard.h - refuses an unencrypted Secret in a twin whose Secrets are all encrypted.
  *
- * The site would hold it (sync/core/engine/gate/stored_forms.h), so its writer is told at once.  The
- * guard allows what it cannot judge quickly, and all writes to a Site with UNENCRYPTED_ANNOTATION.
+ * The site would hold it (sync/core/engine/gate/stored_forms.h), so its writer is told at once.
+ * The guard allows what it cannot judge quickly, and all writes for a Site that has
+ * UNENCRYPTED_ANNOTATION.
  *
  * Threads: the writer of a hub's own store.
  * Errors: SITE_ENCRYPTS; those of the store. */

@@ -71,6 +71,8 @@ static void test_only_applications_arrive(void **state)
 	assert_int_equal(wrong, 0);
 	expect_held(held);
 	decide("pending approve --all");
+	expect_held(1); /* No other ConfigMap is encrypted. */
+	decide("pending approve configmaps/shop/d");
 	finish();
 }
 

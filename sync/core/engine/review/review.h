@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* review.h - periodic checks of a twin's objects, at the site and at the hub.
  *
- * At a site, the review applies the changes that survey.h or stored_forms.h held once the
- * objection has gone, the workloads that limit.h held until their namespace had its label, and held deletions whose
- * cause is gone.  It also reports a node port or cluster IP that the site's apiserver
+ * At a site, the review applies the changes that survey.h or stored_forms.h held once the objection
+ * has gone, the workloads that limit.h held until their namespace had its label, and held deletions
+ * whose cause is gone.  It also reports a node port or cluster IP that the site's apiserver
  * allocated to a second Service.  That happens if the apiserver has not yet noticed a Service from
  * the cloud.  Finally, it copies between delivered APIServices and their carriers (carrier_copy.h).
  *
