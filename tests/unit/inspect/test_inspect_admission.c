@@ -406,6 +406,32 @@ static void test_exempt_objects_are_not_tried(void **state)
 	end();
 }
 
+static void put_widget(const char *version, const char *value)
+{
+	char text[128];
+
+	snprintf(text, sizeof(text), "'spec':{'versions':[{'name':'%s'}]}", version);
+	store(hub, WIDGETS,
+	      "'kind':'CustomResourceDefinition','apiVersion':'apiextensions.k8s.io/v1'", "1", "",
+	      text);
+	snprintf(text, sizeof(text), "'kind':'Widget','apiVersion':'acme.io/%s'", version);
+	store(hub, WIDGET, text, "2", "", value);
+}
+
+static void test_an_object_of_a_dropped_version_is_not_tried(void **state)
+{
+	(void)state;
+	start_policy("'*'");
+	put_widget("v1", "'spec':'good'");
+	sweep();
+	assert_true(shows(site, WIDGET, "acme.io/v1"));
+	put_widget("v2", "'spec':'bad'");
+	sweep();
+	sweep();
+	assert_true(shows(site, WIDGET, "acme.io/v2"));
+	conclude();
+}
+
 static void test_a_name_is_escaped(void **state)
 {
 	(void)state;
@@ -620,6 +646,7 @@ int main(void)
 		cmocka_unit_test(test_a_slow_webhook_does_not_stop_the_other_changes),
 		cmocka_unit_test(test_selectors_and_rules_decide_what_is_tried),
 		cmocka_unit_test(test_exempt_objects_are_not_tried),
+		cmocka_unit_test(test_an_object_of_a_dropped_version_is_not_tried),
 		cmocka_unit_test(test_a_name_is_escaped),
 		cmocka_unit_test(test_a_deletion_carries_no_denied_change_along),
 		cmocka_unit_test(test_a_pod_that_admission_would_change_is_held),

@@ -5,6 +5,7 @@
 #include "sync/core/engine/gate/ignore.h"
 #include "sync/core/engine/recovery/recovery.h"
 #include "sync/core/engine/trial/trial_change.h"
+#include "sync/core/object/object_json.h"
 
 /* The reason of the condition DisruptionTarget, which an API server sets before it evicts a Pod. */
 #define EVICTION_REASON "EvictionByEvictionAPI"
@@ -54,19 +55,33 @@ static struct authors find_authors(const struct reading *reading)
 }
 
 static enum err read_namespace(const struct reading *reading, const struct rules_key *key,
-			       struct bytes *ret_value)
+			       struct arena *arena, struct bytes *ret_value)
 {
 	struct apply_row row = {0};
 	struct bytes parent;
-	struct arena arena;
-	enum err e;
+	enum err e =
+		gate_parent_key(reading->stamper->scope->view.rules, key, false, arena, &parent);
 
-	arena_init(&arena, KEY_ARENA_BYTES);
-	e = gate_parent_key(reading->stamper->scope->view.rules, key, false, &arena, &parent);
 	if (!e && parent.size)
 		e = space_get(reading->apply, parent, &row);
-	arena_fini(&arena);
 	*ret_value = !e && row.live ? row.kv.value : bytes_of(NULL, 0);
+	return e;
+}
+
+/* An API server cannot update an object whose version its definition has dropped.  All lists of the
+ * resource fail until the change is applied. */
+static enum err is_stranded(const struct reading *reading, const struct trial_change *change,
+			    struct arena *arena, bool *ret_is)
+{
+	struct definition *definition = &reading->stamper->definition;
+	const char *version = object_json_text(change->live, "apiVersion");
+	struct bytes key;
+	enum err e = definition_key(reading->stamper->scope->view.rules, &change->key, arena, &key);
+
+	if (!e && key.size)
+		e = definition_read(definition, reading->apply, key);
+	*ret_is =
+		!e && key.size && definition_lacks(&definition->versions, bytes_of_string(version));
 	return e;
 }
 
@@ -80,12 +95,18 @@ static enum err check_object(const struct webhooks *webhooks, const struct readi
 	struct trial_change change = {.key = scope_key(reading->stamper->scope, reading->key)};
 	const struct authors authors = find_authors(reading);
 	struct bytes namespace;
+	struct arena arena;
+	bool is_exempt;
 	enum err e;
 
 	if (circumstances.may_return && !row->live && authors.has_site)
 		return ERR_OK;
-	e = read_namespace(reading, &change.key, &namespace);
-	if (!e && trial_change_open(&change, values, namespace)) {
+	arena_init(&arena, KEY_ARENA_BYTES);
+	e = read_namespace(reading, &change.key, &arena, &namespace);
+	is_exempt = e || !trial_change_open(&change, values, namespace);
+	if (!is_exempt)
+		e = is_stranded(reading, &change, &arena, &is_exempt);
+	if (!e && !is_exempt) {
 		if (circumstances.is_late && authors.has_eviction && trial_change_ends_pod(&change))
 			*ret_why = BYTES_LITERAL(TRIAL_EVICTION_MARK TRIAL_UNTRIED);
 		else if (trial_change_coverage(&change, webhooks) ||
@@ -95,6 +116,7 @@ static enum err check_object(const struct webhooks *webhooks, const struct readi
 			*ret_why = BYTES_LITERAL(TRIAL_MARK TRIAL_UNTRIED);
 	}
 	trial_change_close(&change);
+	arena_fini(&arena);
 	return e;
 }
 

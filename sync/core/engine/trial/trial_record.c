@@ -4,6 +4,8 @@
 #include "sync/core/engine/trial/trial.h"
 #include "sync/core/engine/trial/trial_hold.h"
 
+#define WHY_UNREADABLE BYTES_LITERAL("the local apiserver cannot read the object")
+
 static bool has_digit(struct bytes word)
 {
 	return slice_find_any(word, "0123456789") < word.size;
@@ -48,10 +50,12 @@ enum err trial_record(struct job *job, struct open_key *open, const struct trial
 	if (trial->verdict != TRIAL_PASSED)
 		return replace_reason(job, open, &held, trial->why, ret_notice);
 	e = show_reviewed(job->engine, open);
-	if (e == ERR_MALFORMED)
-		return replace_reason(job, open, &held,
-				      BYTES_LITERAL("the local apiserver cannot read the object"),
-				      ret_notice);
+	if (e == ERR_MALFORMED) { /* The record may have a more exact reason by now. */
+		e = held_record_get(open->stamper, open->apply, open->key, &held);
+		return e || !trial_is_reason(held.why)
+			       ? e
+			       : replace_reason(job, open, &held, WHY_UNREADABLE, ret_notice);
+	}
 	if (!trial_is_untried(held.why))
 		*ret_notice = BYTES_LITERAL("its cause is gone");
 	return e;
