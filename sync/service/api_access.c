@@ -432,28 +432,20 @@ static void host_call_api(void *context, const struct api_request *request)
 {
 	struct sync_daemon *daemon = ((struct sync_site *)context)->config.context;
 	struct api_access *api = &service_of(daemon)->api;
-	const char *ca = json_string_value(api->ca);
 
 	if (daemon->is_stopping)
 		return; /* The engine is about to be closed. */
 	api->client.loop = daemon->loop;
 	api->client.answered = on_answer;
-	api_client_call(&api->client, &(struct api_call){.server = &api->server,
-							 .ca = bytes_of_string(ca ? ca : ""),
-							 .credential = &api->current,
-							 .method = request->method,
-							 .path = request->path,
-							 .body = request->body,
-							 .content_type = request->content_type});
-}
-
-static bool host_allows_debugging(void *context, struct bytes namespace)
-{
-	struct sync_daemon *daemon = ((struct sync_site *)context)->config.context;
-	struct access_error error;
-
-	return access_policy_allows(&service_of(daemon)->access.policy, ACCESS_EXEC, namespace,
-				    &error);
+	api_client_call(&api->client,
+			&(struct api_call){.server = &api->server,
+					   .ca = bytes_of(json_string_value(api->ca),
+							  json_string_length(api->ca)),
+					   .credential = &api->current,
+					   .method = request->method,
+					   .path = request->path,
+					   .body = request->body,
+					   .content_type = request->content_type});
 }
 
 void api_access_extend_host(struct engine_host *host)
@@ -462,7 +454,6 @@ void api_access_extend_host(struct engine_host *host)
 		return;
 	host->api_state = host_api_state;
 	host->call_api = host_call_api;
-	host->allows_debugging = host_allows_debugging;
 }
 
 void api_access_stop(void *daemon)

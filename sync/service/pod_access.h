@@ -28,6 +28,7 @@ enum err pod_access_configure(struct sync_daemon *daemon, const struct access_se
 /* This is engine_host.access. */
 void pod_access_receive(void *context, struct engine_peer *peer,
 			const struct access_message *message);
+bool pod_access_allows_debugging(void *context, struct bytes namespace);
 
 /* Adds nothing unless this is a site that has opted in. */
 void pod_access_put_status(struct sync_daemon *daemon, struct out *out);

@@ -101,6 +101,7 @@ static void extend_host(struct engine_host *host)
 	host->send_addresses = send_addresses;
 	host->receive_addresses = on_addresses;
 	host->access = pod_access_receive;
+	host->allows_debugging = pod_access_allows_debugging;
 	hub_room_extend_host(host);
 	api_access_extend_host(host);
 }

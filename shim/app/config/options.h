@@ -138,7 +138,7 @@
 #define POD_ACCESS_OPTIONS(X)                                                                      \
 	X("pod-access", pod_access, STRING, "off",                                                 \
 	  "On a site, what kubectl may do with Pods through the hub: off, logs, or all, which"     \
-	  " adds exec, attach, cp, port-forward and the ephemeral containers of kubectl debug.")         \
+	  " adds exec, attach, cp, port-forward and kubectl debug.")                               \
 	X("pod-access-namespaces", pod_access_namespaces, STRING, "",                              \
 	  "Namespaces to which --pod-access applies, such as `shop,team-*`, or `*` for all. By"    \
 	  " default, it applies to none.")                                                         \

@@ -104,9 +104,9 @@ struct engine_host {
 	 * the figures are not known.  stored() reports what a peer has added to the store. */
 	bool (*headroom)(void *context, struct headroom *ret_room);
 	void (*stored)(void *context, int64_t bytes);
-	/* For combinations (combiner.h) and trials (trials.h); both NULL at a hub.  Unless the state
-	 * is READY, *ret_why is a sentence with the cause and the remedy.  call_api() copies the
-	 * request, and is called only when the state is READY and no request is outstanding. */
+	/* For combinations (combiner.h) and trials (trials.h); both NULL at a hub.  Unless the
+	 * state is READY, *ret_why is a sentence with the cause and the remedy.  call_api() copies
+	 * the request, and is called only if the state is READY and no request is outstanding. */
 	enum api_state (*api_state)(void *context, const char **ret_why);
 	void (*call_api)(void *context, const struct api_request *request);
 	/* Whether the hub may add ephemeral containers to the Pods of a namespace.  NULL: no. */

@@ -5,9 +5,8 @@
  * in and out), and ask.c and answer.c (full resyncs).  Changes of the store run one at a time as
  * jobs (job.c), and merge.h is their part on the writer.  After a job or any other write, engine.c
  * checks what can be sent.  It is above all the others, and none of them calls it.
- *
- * Threads: all of it the engine's, but for a job's `run`, which reads what is here while nobody
- * changes it: the engine changes its durable half only in `done`. */
+ * Threads: the engine's, but a job's `run` reads this while nobody changes it, because the engine
+ * changes its durable half only in `done`. */
 #ifndef SYNC_CORE_ENGINE_INTERNAL_H
 #define SYNC_CORE_ENGINE_INTERNAL_H
 

@@ -59,9 +59,9 @@ debug_is_held() { # NAME
 # A later status from the kubelet would discard the held change before the test sees it.
 is_settled() { prints '0 0' at_twin get pod web -o 'jsonpath={.status.ephemeralContainerStatuses[*].state.terminated.exitCode}'; }
 
-load_gate_of_manual() {
-	{ sed -n '/^gates:/,/pods/p' "$root/docs/how-to/access-pods.md" && echo '  secrets: never'; } |
-		on till tee /etc/kedge/rules.yaml && on till systemctl restart kedge
+load_gate() {
+	on till tee /etc/kedge/rules.yaml <<<'gates: {secrets: never, others-may-not-write: [{kinds: [pods]}]}' &&
+		on till systemctl restart kedge
 }
 
 limit_hub() {
@@ -102,14 +102,20 @@ await "a delivered Job passes the quota, and returns root's file and the Secret"
 verify "the quota is removed" at_site delete quota no-jobs
 
 verify "off: logs are refused" ends_with 1 pod-access at_twin logs web
-verify "off: kubectl debug is accepted" leave_mark off
-await "off: its command has written to the application's container" has_mark off
+verify "off: kubectl debug reports success" leave_mark off
+await "off: the site holds the ephemeral container" is_held web
+verify "off: the site rejects it" on till kedge pending reject pods/shop/web
+await "off: the twin loses the container" lacks_container at_twin off
+verify "the site allows all access" on till kedge setup k3s --pod-access all --pod-access-namespaces shop || return
+verify "all: kubectl debug is accepted" leave_mark all
+await "all: its command has written to the application's container" has_mark all
+verify "all: a second one is accepted" debug variables 'tr "\0" "\n" </proc/1/environ'
+await "all: both have ended" is_settled
 verify "the site allows logs" on till kedge setup k3s --pod-access logs --pod-access-namespaces shop || return
-verify "logs: kubectl debug is accepted" debug variables 'tr "\0" "\n" </proc/1/environ'
 await "logs: its output has the application's Secret" shows "WORD=$word" at_twin logs web -c variables
 verify "logs: exec is refused" ends_with 1 pod-access at_twin exec web -c web -- true
 
-verify "the site loads the gate of the manual" load_gate_of_manual || return
+verify "the site loads a gate on Pods" load_gate || return
 debug_is_held gated
 
 verify "the site limits its hub" limit_hub || return

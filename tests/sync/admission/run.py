@@ -202,8 +202,11 @@ class Fleet(Program):
 
 
 def placement(case, webhook):
-    """The policy also covers kedge's own namespace, where it must not see the receipt."""
-    add_webhook(Case(case.cluster, "default", "site"), webhook, namespaceSelector={})
+    """The policy must not see kedge's receipt, and a denied object of no Placement must not hold this one."""
+    other = Case(case.cluster, "default", "site")
+    add_webhook(other, webhook, namespaceSelector={})
+    other.twin.apply(deployment("other", "forbidden"))
+    expect_pending(other, "deployments/default/other", DENIED.format("default"))
     fleet = Fleet(case.cluster.machines, "fleet")
     fleet.start(case.twin.server)
     fleet.apply(case.name, manifest("Namespace", "v1", case.name), deployment("web", "web"),
@@ -216,6 +219,7 @@ def placement(case, webhook):
     fleet.apply(case.name, deployment("web", "web:2", 2))
     expect_ready(case, "web", 2)
     fleet.expect(case.name, '"phase": "Complete"')
+    other.twin.kubectl("delete deployment other")
     require("no receipt was tried", not webhook.tried("kedge-system"))
 
 

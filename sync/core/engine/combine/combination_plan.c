@@ -5,9 +5,9 @@
 #include "shim/base/time_text.h"
 #include "sync/core/engine/internal.h"
 #include "sync/core/engine/key_report.h"
-#include "sync/core/object/api_address.h"
 #include "sync/core/object/document.h"
 #include "sync/core/object/object_json.h"
+#include "sync/core/rules/api_address.h"
 
 #include <assert.h>
 

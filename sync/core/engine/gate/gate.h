@@ -30,8 +30,8 @@
  * that is something and controllers would do it; and what is in it waits with it, for an apiserver
  * deletes custom resources before their definition.
  *
- * A change that needs a held change is held with it, whatever the gates say (dependent.h).  The last
- * gate is the admission of the site's API server (trial_gate.h).
+ * A change that needs a held change is held with it, whatever the gates say (dependent.h).  The
+ * last gate is the admission of the site's API server (trial_gate.h).
  *
  * Threads: the writer's, but for gate_prepare(). */
 #ifndef SYNC_ENGINE_GATE_H

@@ -52,7 +52,7 @@ struct held_index {
 };
 
 /* Builds engine->held_index unless it exists, and adds the current ancestors of its protections.
- * It also loads the webhooks of the site (trials.h).  Call it before a job that can apply a change. */
+ * It also loads the webhooks (trials.h).  Call it before a job that can apply a change. */
 enum err held_index_load(struct engine *engine);
 enum err held_index_prepare(struct job *job); /* the same as the step `prepare` of a job */
 enum err held_index_build(struct engine *engine);

@@ -19,13 +19,13 @@ struct trial_circumstances {
 	bool may_bring_webhooks;
 };
 
-struct authors {
+struct state_authors {
 	bool has_site;	   /* Part of the state was not written in the cloud. */
-	bool has_eviction; /* The cloud's version of a Pod's status says that it is being evicted. */
+	bool has_eviction; /* The cloud's version of a Pod's status shows an eviction. */
 };
 
 static void note_authors(const struct scope *scope, const struct cell *cell,
-			 struct authors *authors)
+			 struct state_authors *authors)
 {
 	for (size_t i = 0; i < cell->count; i++) {
 		const struct sibling *sibling = &cell->siblings[i];
@@ -39,10 +39,10 @@ static void note_authors(const struct scope *scope, const struct cell *cell,
 	}
 }
 
-static struct authors find_authors(const struct reading *reading)
+static struct state_authors find_authors(const struct reading *reading)
 {
 	const struct state *state = reading->state;
-	struct authors authors = {0};
+	struct state_authors authors = {0};
 
 	for (size_t i = 0; i < state->count; i++) {
 		const struct birth *birth = &state->births[i];
@@ -93,7 +93,7 @@ static enum err check_object(const struct webhooks *webhooks, const struct readi
 {
 	const struct shown values[] = {key_shown(row), visible_shown(reading->visible)};
 	struct trial_change change = {.key = scope_key(reading->stamper->scope, reading->key)};
-	const struct authors authors = find_authors(reading);
+	const struct state_authors authors = find_authors(reading);
 	struct bytes namespace;
 	struct arena arena;
 	bool is_exempt;

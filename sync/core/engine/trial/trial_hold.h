@@ -17,7 +17,7 @@
 #define TRIAL_EVICTION_MARK "eviction: "
 #define TRIAL_UNTRIED "not tried yet"
 #define TRIAL_NO_CREDENTIAL "the Pod needs approval, because kedge cannot try it. "
-/* An API server begins a webhook's denial like this.  The webhook chooses the rest of the answer. */
+/* An API server begins a webhook's denial like this.  The webhook chooses all the rest. */
 #define TRIAL_DENIAL "admission webhook \""
 
 /* Returns false unless the reason is that of a trial. */

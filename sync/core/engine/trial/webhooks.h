@@ -10,7 +10,7 @@
 #define SYNC_CORE_ENGINE_TRIAL_WEBHOOKS_H
 
 #include "shim/base/err.h"
-#include "sync/core/object/api_address.h"
+#include "sync/core/rules/api_address.h"
 
 #include <jansson.h>
 

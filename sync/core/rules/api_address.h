@@ -2,8 +2,8 @@
 /* api_address.h - where an API server serves the object that it stores under a key.
  *
  * Ownership: results are in the arena, or point into the key.  Pure; any thread. */
-#ifndef SYNC_CORE_OBJECT_API_ADDRESS_H
-#define SYNC_CORE_OBJECT_API_ADDRESS_H
+#ifndef SYNC_CORE_RULES_API_ADDRESS_H
+#define SYNC_CORE_RULES_API_ADDRESS_H
 
 #include "shim/base/arena.h"
 #include "sync/core/rules/kind.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sync/core/object/api_address.h"
+#include "sync/core/rules/api_address.h"
 
 #include "shim/base/slice.h"
 
