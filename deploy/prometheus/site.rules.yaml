@@ -34,7 +34,7 @@ groups:
           runbook_url: "docs/alerts.md#kedgerestarting"
       # These problems have no rule of their own.
       - alert: KedgeNeedsOperator
-        expr: kedge_problem{problem=~"Kedge(ClientsWait|JoinFailed|SiteRefused|SyncUnsupported|SiteDuplicate|SiteUnknown|FleetOnHold|SitesLackAddresses|OldKeyValid|PrefixMismatch|PodAccessBroken|ServerDown|ConfigurationInvalid|KubernetesDown|KubernetesUsesOtherStore|KubernetesCannotRestart|PodsCannotRun|PodNetworkBroken|FailoverBroken|VirtualIpBroken|MachineCheck|ChecksStale)"} == 1 unless kedge_problem{problem="KedgeSitesLackAddresses",severity="unknown"} or (kedge_problem{problem="KedgeControlPlaneCertificateExpires"} == 1 unless on (job, instance) kedge_control_plane_certificate_expiry_timestamp_seconds)
+        expr: kedge_problem{problem=~"Kedge(ClientsWait|JoinFailed|SiteRefused|SyncUnsupported|SiteDuplicate|SiteUnknown|FleetOnHold|SitesLackAddresses|OldKeyValid|PrefixMismatch|PodAccessBroken|AdmissionIncomplete|ServerDown|ConfigurationInvalid|KubernetesDown|KubernetesUsesOtherStore|KubernetesCannotRestart|PodsCannotRun|PodNetworkBroken|FailoverBroken|VirtualIpBroken|MachineCheck|ChecksStale)"} == 1 unless kedge_problem{problem="KedgeSitesLackAddresses",severity="unknown"} or (kedge_problem{problem="KedgeControlPlaneCertificateExpires"} == 1 unless on (job, instance) kedge_control_plane_certificate_expiry_timestamp_seconds)
         for: 2m
         labels: {severity: '{{ if eq $labels.severity "critical" }}critical{{ else }}warning{{ end }}'}
         annotations:

@@ -125,6 +125,8 @@ enum severity {
 	  "Run `kedge status` at the site; it names the prefix and the remedy.") \
 	X(POD_ACCESS_BROKEN, "KedgePodAccessBroken", WARNING, \
 	  "Run `kedge status` to see the cause.") \
+	X(ADMISSION_INCOMPLETE, "KedgeAdmissionIncomplete", WARNING, \
+	  "Give the site a credential for its API server. `kedge status` there names the cause.") \
 	X(EDIT_LOST, "KedgeEditLost", WARNING, \
 	  "Run `kedge conflicts list`, and resolve the conflict or restore the value. To accept " \
 	  "the loss, run `kedge conflicts acknowledge KEY`.") \

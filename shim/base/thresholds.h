@@ -27,6 +27,7 @@
 #define THRESHOLD_LAG_S 300
 #define THRESHOLD_LOST_EDIT_S 3600 /* leaves time to repeat the edit or to resolve its conflict */
 #define THRESHOLD_ETCD_QUOTA_PERCENT 80
+#define THRESHOLD_CREDENTIAL_S 600 /* the controller manager signs only after it has started */
 #define THRESHOLD_POD_ACCESS_S 600 /* the token appears only after Kubernetes has started */
 #define THRESHOLD_CRASHES 5 /* a few power cuts or failover drills in a row are no loop */
 #define THRESHOLD_STABLE_RUN_S 600 /* a run of this length ends a crash loop */

@@ -335,6 +335,9 @@ void api_access_tick(struct sync_daemon *daemon)
 	else if (!api->is_loaded)
 		discard(daemon, api);
 	api->is_loaded = true;
+	if (!site || !api->ready_ms ||
+	    (!api->no_server && api_credential_is_valid(&api->current, daemon_wall_s())))
+		api->ready_ms = daemon_now_ms();
 	if (!site || api->write.is_busy)
 		return;
 	read_store(site, api);
@@ -374,7 +377,7 @@ static bool is_expected(const struct api_access *api)
 	return !api->has_request && api->request_ms + api->pause_ms < now_ms + EXPECTED_MS / 2;
 }
 
-static enum api_state get_state(struct sync_daemon *daemon, const char **ret_why)
+enum api_state api_access_state(struct sync_daemon *daemon, const char **ret_why)
 {
 	struct api_access *api = &service_of(daemon)->api;
 
@@ -397,7 +400,7 @@ static enum api_state get_state(struct sync_daemon *daemon, const char **ret_why
 
 static enum api_state host_api_state(void *context, const char **ret_why)
 {
-	return get_state(((struct sync_site *)context)->config.context, ret_why);
+	return api_access_state(((struct sync_site *)context)->config.context, ret_why);
 }
 
 /* An admission policy can also choose the status 401, but not this message. */
@@ -474,7 +477,7 @@ void api_access_put_status(struct sync_daemon *daemon, struct out *out)
 
 	if (!leading_site(daemon))
 		return;
-	if (get_state(daemon, &why) == API_READY)
+	if (api_access_state(daemon, &why) == API_READY)
 		state = "ready";
 	else if (!service_of(daemon)->access.has_credential)
 		state = "off";

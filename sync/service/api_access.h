@@ -18,6 +18,8 @@
 #include "sync/core/engine/engine.h"
 #include "sync/host/daemon.h"
 
+struct problems;
+
 /* A put or a deletion of the request. */
 struct api_request_write {
 	bool is_busy;
@@ -35,6 +37,7 @@ struct api_access {
 	int64_t request_ms;		 /* when the last request was written */
 	int64_t pause_ms;		 /* between that request and the next */
 	int64_t expected_until_ms;
+	int64_t ready_ms;	/* when the credential was last usable, or not needed */
 	bool encrypts_requests; /* stays set, because Kubernetes deletes the evidence */
 	struct api_request_write write;
 
@@ -57,6 +60,9 @@ void api_access_configured(struct sync_daemon *daemon);
 void api_access_extend_host(struct engine_host *host);
 /* This is sync_site_config.stopped.  It drops a call in progress. */
 void api_access_stop(void *daemon);
+/* See engine_host.api_state. */
+enum api_state api_access_state(struct sync_daemon *daemon, const char **ret_why);
+void api_access_add_problem(struct sync_daemon *daemon, struct problems *problems);
 /* Adds nothing at a hub or at a follower. */
 void api_access_put_status(struct sync_daemon *daemon, struct out *out);
 void api_access_fini(struct api_access *api);

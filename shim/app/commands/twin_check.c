@@ -34,8 +34,9 @@ static const char *warning_for(const json_t *status, const json_t *row)
 	if (object_json_integer(row, "site-holds.count") ||
 	    object_json_integer(row, "held-at-site"))
 		return "the site holds changes, which `kedge pending list` shows. The new machine "
-		       "starts from the twin, where held deletions have already happened. Set the "
-		       "volumes that you need to Retain in the twin before the machine joins.";
+		       "starts from the twin, where these changes and deletions have already "
+		       "happened. Before the machine joins, correct denied objects in the twin, "
+		       "and set the volumes that you need to Retain there.";
 	return NULL;
 }
 

@@ -113,7 +113,7 @@
 	  "Report sync conflicts as Kubernetes Events on the affected objects.")                   \
 	X("sync-api-credential", sync_api_credential, BOOL, "true",                                \
 	  "At a site, get a client certificate for the site's API server, through which kedge"     \
-	  " combines concurrent edits. If it is false, such edits stay conflicts.")                \
+	  " combines concurrent edits, and tries the hub's changes with the site's webhooks.")     \
 	X("sync-proxy", sync_proxy, STRING, "",                                                    \
 	  "HTTP proxy for connections to the hub: http://HOST:PORT or none; default HTTPS_PROXY.") \
 	X("sync-proxy-credentials-file", sync_proxy_credentials_file, STRING, "",                  \

@@ -12,7 +12,7 @@ import tempfile
 TESTS = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(TESTS / folder) for folder in ("lib", "sync/controllers", "sync/edits")]
 from checks import Failed, Skipped, check, eventually, finish, require, results  # noqa: E402
-from machines import Site  # noqa: E402
+from machines import Site, status  # noqa: E402
 from programs import Program, kube_bin  # noqa: E402
 from webhook import Webhook  # noqa: E402
 from work_cluster import Case, Cluster  # noqa: E402
@@ -143,6 +143,35 @@ def broken(case, webhook):
     case.expect("the ConfigMaps arrive", lambda user: all(user.get("configmaps", name) for name in "ab"))
 
 
+def labelled(case, webhook):
+    """A label brings the namespace under a policy, and a forbidden object follows at once."""
+    case.site.create(VALIDATING, case.name, webhooks=[webhook.entry(
+        case.name, case.name, namespaceSelector={"matchLabels": {"policy": "on"}})])
+    case.cluster.link.cut()
+    case.twin.kubectl(f"label namespace {case.name} policy=on")
+    case.twin.apply(deployment("web", "forbidden"))
+    case.cluster.link.open()
+    expect_pending(case, "deployments/labelled/web", DENIED.format(case.name))
+    case.twin.kubectl("delete deployment web")
+
+
+def credential(case, webhook):
+    """The site loses its credential, because the ConfigMap with its CA is emptied while no controller restores it."""
+    add_webhook(case, webhook)
+    controllers = next(machine for machine in case.cluster.machines.machines if machine.directory.name == "controllers")
+    controllers.process.send_signal(signal.SIGSTOP)
+    try:
+        case.site.kubectl("-n kube-system delete configmap kube-root-ca.crt")
+        eventually("the site reports it", lambda: "KedgeAdmissionIncomplete" in json.dumps(status(case.site.server)))
+        case.twin.create("pods", "web", spec=pod_spec("web"))
+        case.twin.create("configmaps", "web")
+        expect_pending(case, f"pods/{case.name}/web", "needs approval")
+        case.expect("the ConfigMap arrives", lambda user: bool(user.get("configmaps", "web")))
+    finally:
+        controllers.process.send_signal(signal.SIGCONT)
+    eventually("the report ends", lambda: "KedgeAdmissionIncomplete" not in json.dumps(status(case.site.server)))
+
+
 def eviction(case, _):
     """The twin's budget still counts a Pod that the disconnected site has lost."""
     for name in "ab":
@@ -223,7 +252,8 @@ def placement(case, webhook):
     require("no receipt was tried", not webhook.tried("kedge-system"))
 
 
-SCENARIOS = {scenario.__name__: scenario for scenario in (application, pods, debugger, broken, eviction, placement)}
+SCENARIOS = {scenario.__name__: scenario
+             for scenario in (application, pods, debugger, broken, labelled, credential, eviction, placement)}
 
 
 def run(cluster, webhook, name):

@@ -57,9 +57,16 @@ static bool answer_request(void)
 	return true;
 }
 
+/* Lets the site send its first request. */
+static void await_request(void)
+{
+	settle();
+	settle();
+}
+
 static void serve(void)
 {
-	for (unsigned i = 0; i < 3; i++) {
+	for (unsigned i = 0; i < 5; i++) {
 		settle();
 		for (unsigned j = 0; j < 200 && answer_request(); j++)
 			rig_settle(&rig);
@@ -166,7 +173,7 @@ static void test_an_accepted_change_needs_no_operator(void **state)
 	start_policy("'configmaps'");
 	put_map(hub, MAP, "", "good");
 	put(SECRET, "");
-	settle();
+	await_request();
 	assert_null(rig_get(site, MAP));
 	assert_non_null(rig_get(site, SECRET));
 	expect_held(0);
@@ -251,7 +258,7 @@ static void test_a_verdict_is_only_for_the_version_that_was_tried(void **state)
 	(void)state;
 	start_policy("'configmaps'");
 	put_map(hub, MAP, "", "good");
-	settle();
+	await_request();
 	put_map(hub, MAP, "", "bad");
 	rig_settle(&rig);
 	serve();
@@ -341,7 +348,7 @@ static void test_a_slow_webhook_does_not_stop_the_other_changes(void **state)
 	for (unsigned i = 0; i < 100; i++)
 		put_map(hub, numbered(MAPS, i), "", "good");
 	put_pod(hub, "1", "", CONTAINER, "");
-	settle();
+	await_request();
 	policy.takes_ms = TRIALS_SLOW_MS;
 	assert_true(answer_request());
 	policy.takes_ms = 0;
@@ -379,6 +386,46 @@ static void test_selectors_and_rules_decide_what_is_tried(void **state)
 	conclude();
 }
 
+static void test_a_label_of_a_namespace_counts_for_what_arrives_with_it(void **state)
+{
+	(void)state;
+	start_policy(NULL);
+	put_webhook(site, POLICY, "'*'", ",'namespaceSelector':{'matchLabels':{'a':'b'}}");
+	put_map(hub, MAPS "1", "", "bad");
+	serve();
+	part();
+	store(hub, SHOP, "'kind':'Namespace','apiVersion':'v1'", "shop", LABEL, "'spec':{}");
+	put_map(hub, MAP, "", "bad");
+	rig.link_count = 0;
+	rig_connect(&rig, HUB, BERLIN);
+	await_request();
+	assert_true(answer_request());
+	rig_settle(&rig);
+	assert_true(shows(site, SHOP, "labels"));
+	assert_false(api.is_called); /* The API server gets time to see the label. */
+	serve();
+	assert_non_null(rig_get(site, MAPS "1"));
+	assert_null(rig_get(site, MAP));
+	end();
+}
+
+static void test_a_version_that_is_not_served_is_tried_as_the_stable_one(void **state)
+{
+	(void)state;
+	start_policy("'*'");
+	store(hub, "/registry/clustertrustbundles/a",
+	      "'kind':'ClusterTrustBundle','apiVersion':'certificates.k8s.io/v1beta1'", "1", "",
+	      "'spec':{}");
+	await_request();
+	policy.status = 404;
+	policy.message = "the server could not find the requested resource";
+	assert_true(answer_request());
+	assert_non_null(strstr(api.path, "/apis/certificates.k8s.io/v1/clustertrustbundles?"));
+	assert_non_null(strstr(api.body, "certificates.k8s.io/v1\""));
+	policy.message = NULL;
+	conclude();
+}
+
 static void test_exempt_objects_are_not_tried(void **state)
 {
 	static const char *const keys[] = {
@@ -395,7 +442,7 @@ static void test_exempt_objects_are_not_tried(void **state)
 	api.state = API_EXPECTED;
 	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
 		put(keys[i], "");
-		settle();
+		await_request();
 		assert_non_null(rig_get(site, keys[i]));
 	}
 	rig_put(hub, SECRET, "not an object");
@@ -473,7 +520,7 @@ static void test_a_pod_that_admission_would_change_is_held(void **state)
 	put_pod(hub, "1", "", CONTAINER, "");
 	serve();
 	put_pod(hub, "2", ",'labels':{'inject':''}", CONTAINER, "");
-	settle();
+	await_request();
 	policy = (struct policy_server){
 		.status = 409, .message = "exists", .reason = "AlreadyExists"};
 	assert_true(answer_request());
@@ -574,7 +621,7 @@ static void test_a_new_webhook_does_not_overtake_what_it_needs(void **state)
 	start_policy("'configmaps'");
 	put_map(hub, MAP, "", "good");
 	put_webhook(hub, POLICY "-chart", "'*'", "");
-	settle();
+	await_request();
 	assert_true(api.is_called);
 	assert_null(rig_get(site, POLICY "-chart"));
 	conclude();
@@ -645,6 +692,8 @@ int main(void)
 		cmocka_unit_test(test_a_failure_is_pending_and_is_tried_again),
 		cmocka_unit_test(test_a_slow_webhook_does_not_stop_the_other_changes),
 		cmocka_unit_test(test_selectors_and_rules_decide_what_is_tried),
+		cmocka_unit_test(test_a_label_of_a_namespace_counts_for_what_arrives_with_it),
+		cmocka_unit_test(test_a_version_that_is_not_served_is_tried_as_the_stable_one),
 		cmocka_unit_test(test_exempt_objects_are_not_tried),
 		cmocka_unit_test(test_an_object_of_a_dropped_version_is_not_tried),
 		cmocka_unit_test(test_a_name_is_escaped),

@@ -168,12 +168,12 @@ static enum err find_bootstrap(struct preparing *preparing, const struct entry *
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
-static bool has_webhooks(const struct engine *engine, const struct entry *entries, size_t count)
+static bool has_resource(const struct engine *engine, const struct entry *entries, size_t count,
+			 const char *resource)
 {
 	for (size_t i = 0; trials_apply(engine) && i < count; i++)
 		if (entries[i].live &&
-		    slice_is(scope_key(engine->stamper->scope, entries[i].key).resource,
-			     VALIDATING_WEBHOOKS))
+		    slice_is(scope_key(engine->stamper->scope, entries[i].key).resource, resource))
 			return true;
 	return false;
 }
@@ -191,7 +191,8 @@ enum err gate_prepare(struct gating *gating, struct job *job, struct entry *entr
 		return fault(ERR_NOMEM, "the state of the gates");
 	gating->run->reruns = engine->gate_reruns;
 	engine->gate_reruns = 0;
-	gating->has_webhooks = has_webhooks(engine, entries, count);
+	gating->has_webhooks = has_resource(engine, entries, count, VALIDATING_WEBHOOKS);
+	gating->has_namespaces = has_resource(engine, entries, count, "namespaces");
 	e = count ? held_index_load(engine) : ERR_OK;
 	if (e || !gates)
 		return e;

@@ -80,6 +80,7 @@ struct gating {
 	bool is_oversized;  /* the one key of the message is too large (oversize.h) */
 	bool may_hold_for_combination;
 	bool has_webhooks; /* An entry is a ValidatingWebhookConfiguration. */
+	bool has_namespaces;
 };
 
 /* Entries whose deletion takes others along are moved before the rest.  After the merge the caller

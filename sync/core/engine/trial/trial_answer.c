@@ -12,6 +12,7 @@
 #define ANSWER_BYTES_SHOWN 1024
 
 #define POLICY_DENIAL "is forbidden: ValidatingAdmissionPolicy '"
+#define NOT_SERVED "the server could not find the requested resource"
 #define UNREACHABLE_START "Internal error occurred: failed calling webhook \""
 
 /* The reason is one line, because policy engines answer with several. */
@@ -97,6 +98,12 @@ bool trial_take_answer(struct trial *trial, unsigned status, struct bytes body, 
 	json_t *answer = NULL;
 
 	assert(trial->verdict == TRIAL_OPEN && trial->answered < trial->requests.count);
+	if (status == HTTP_STATUS_NOT_FOUND && trial->requests.fallback.method && body.size &&
+	    memmem(body.data, body.size, NOT_SERVED, strlen(NOT_SERVED))) {
+		trial->requests.list[0] = trial->requests.fallback;
+		trial->requests.fallback.method = NULL;
+		return true;
+	}
 	if (status && (!is_ok || trial->requests.keeps_spec))
 		answer = json_loadb((const char *)body.data, body.size, JSON_ALLOW_NUL, NULL);
 	if (!is_ok)

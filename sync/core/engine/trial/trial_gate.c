@@ -17,6 +17,8 @@ struct trial_circumstances {
 	bool may_return;
 	/* Webhooks may become effective together with the change. */
 	bool may_bring_webhooks;
+	/* So may labels that bring its namespace into the scope of a webhook. */
+	bool may_bring_labels;
 };
 
 struct state_authors {
@@ -94,7 +96,7 @@ static enum err check_object(const struct webhooks *webhooks, const struct readi
 	const struct shown values[] = {key_shown(row), visible_shown(reading->visible)};
 	struct trial_change change = {.key = scope_key(reading->stamper->scope, reading->key)};
 	const struct state_authors authors = find_authors(reading);
-	struct bytes namespace;
+	struct bytes namespace = {0};
 	struct arena arena;
 	bool is_exempt;
 	enum err e;
@@ -102,7 +104,9 @@ static enum err check_object(const struct webhooks *webhooks, const struct readi
 	if (circumstances.may_return && !row->live && authors.has_site)
 		return ERR_OK;
 	arena_init(&arena, KEY_ARENA_BYTES);
-	e = read_namespace(reading, &change.key, &arena, &namespace);
+	e = circumstances.may_bring_labels
+		    ? ERR_OK
+		    : read_namespace(reading, &change.key, &arena, &namespace);
 	is_exempt = e || !trial_change_open(&change, values, namespace);
 	if (!is_exempt)
 		e = is_stranded(reading, &change, &arena, &is_exempt);
@@ -143,6 +147,7 @@ static enum err check(struct engine *engine, const struct reading *reading,
 		return ERR_OK;
 	key = scope_key(scope, reading->key);
 	circumstances.may_bring_webhooks |= atomic_load(&trials->has_untried);
+	circumstances.may_bring_labels |= atomic_load(&trials->has_untried);
 	if (would_overtake(trials, &key, row))
 		*ret_why = BYTES_LITERAL(TRIAL_MARK TRIAL_UNTRIED);
 	else if (slice_is(key.resource, "pods") ||
@@ -181,6 +186,7 @@ enum err trial_check_merged(struct merge *merge, const struct passing *passing,
 		.may_return =
 			!was_held && (merge->session || recovery_is_due(engine, merge->group)),
 		.may_bring_webhooks = merge->session || merge->gating->has_webhooks,
+		.may_bring_labels = merge->session || merge->gating->has_namespaces,
 	};
 
 	if (!is_hubs_change(merge, passing) && (!was_held || dependent_is_held(former)))
@@ -201,6 +207,7 @@ enum err trial_check_shown(struct engine *engine, const struct open_key *open,
 	    ((!record->why.size || !open->row.live) &&
 	     !ignore_is_from_cloud(open->stamper->scope, &open->state)))
 		return ERR_OK;
-	return check(engine, &reading, &open->row, (struct trial_circumstances){.is_late = true},
+	return check(engine, &reading, &open->row,
+		     (struct trial_circumstances){.is_late = true, .may_bring_labels = true},
 		     ret_why);
 }

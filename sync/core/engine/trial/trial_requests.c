@@ -171,8 +171,8 @@ static bool has_pod_specs(const struct trial_change *change)
 
 /* --- both ------------------------------------------------------------------------------------- */
 
-bool trial_requests_dry_run(struct trial_change *change, int64_t revision, struct arena *arena,
-			    struct trial_requests *ret_requests)
+static bool add_dry_runs(struct trial_change *change, int64_t revision, struct arena *arena,
+			 struct trial_requests *ret_requests)
 {
 	static const char *const set_by_server[] = {"uid", "resourceVersion", "deletionTimestamp",
 						    "deletionGracePeriodSeconds"};
@@ -193,6 +193,28 @@ bool trial_requests_dry_run(struct trial_change *change, int64_t revision, struc
 	return has_pod_specs(change)
 		       ? add_pod_update(&builder, change)
 		       : add(&builder, "PUT", builder.address.object, DRY_RUN, change->wanted);
+}
+
+/* For one release, an API server stores a new stable kind in its beta version, which it need not
+ * serve.  The two have the same fields. */
+bool trial_requests_dry_run(struct trial_change *change, int64_t revision, struct arena *arena,
+			    struct trial_requests *ret_requests)
+{
+	const char *stored = object_json_text(change->wanted, "apiVersion");
+	const char *version = strrchr(stored, '/');
+	const char *stage = version ? strpbrk(version, "ab") : NULL;
+	struct trial_requests stable;
+
+	if (!add_dry_runs(change, revision, arena, ret_requests))
+		return false;
+	if (!stage || !api_resource_of(&change->key).kind)
+		return true;
+	if (json_object_set_new(change->wanted, "apiVersion",
+				json_stringn(stored, (size_t)(stage - stored))) ||
+	    !add_dry_runs(change, revision, arena, &stable))
+		return false;
+	ret_requests->fallback = stable.list[0];
+	return true;
 }
 
 bool trial_requests_evict(const struct trial_change *change, struct arena *arena,

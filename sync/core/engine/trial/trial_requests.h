@@ -13,6 +13,8 @@
 struct trial_requests {
 	struct api_request list[TRIAL_REQUESTS_MAX];
 	size_t count; /* 0: no API serves the object. */
+	/* Replaces the only request if the API server does not serve its version.  May be empty. */
+	struct api_request fallback;
 	/* The first request creates an object whose name is taken.  An API server notices that only
 	 * after admission, so the answer AlreadyExists accepts the object. */
 	bool name_is_taken;

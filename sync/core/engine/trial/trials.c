@@ -170,7 +170,7 @@ static void end_batch(struct engine *engine, size_t count)
 /* The store or the API server cannot serve the batch now. */
 static void postpone_batch(struct engine *engine, size_t count)
 {
-	engine->trials.due_ms = engine_now(engine) + PAUSE_MS_MIN;
+	engine->trials.due_ms = engine_now(engine) + TRIALS_SETTLE_MS;
 	end_batch(engine, count);
 }
 
@@ -344,6 +344,21 @@ void trials_answered(struct engine *engine, unsigned status, struct bytes body)
 
 /* --- the job that plans a batch --------------------------------------------------------------- */
 
+/* An API server that has not seen a new webhook or label yet would accept anything.  A batch waits
+ * only once, because the context may never stop changing.  BUSY: it has to wait. */
+static enum err check_context(struct engine *engine)
+{
+	struct trials *trials = &engine->trials;
+	uint64_t context;
+	enum err e = webhooks_context(engine, &trials->webhooks, &context);
+
+	trials->has_waited = !e && context != trials->context && !trials->has_waited;
+	if (!trials->has_waited)
+		return e;
+	trials->context = context;
+	return ERR_BUSY;
+}
+
 /* Returns AGAIN, because the job writes nothing. */
 static enum err prepare_batch(struct job *job)
 {
@@ -364,6 +379,8 @@ static enum err prepare_batch(struct job *job)
 		e = trial_plan(engine, &batch->arena, trial);
 		bytes += trial->requests.list[0].body.size;
 	}
+	if (!e && bytes)
+		e = check_context(engine);
 	return e ? e : ERR_AGAIN;
 }
 
@@ -374,7 +391,7 @@ static void batch_planned(struct job *job, enum err e)
 
 	batch->began_ms = engine_now(engine);
 	if (e != ERR_AGAIN)
-		postpone_batch(engine, batch->count);
+		postpone_batch(engine, e == ERR_BUSY ? 0 : batch->count);
 	else if (!batch->count)
 		end_batch(engine, 0);
 	else

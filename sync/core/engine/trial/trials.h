@@ -18,6 +18,7 @@
 #include <stdatomic.h>
 
 #define TRIALS_SLOW_MS 3000 /* A slower answer must not delay the other untried changes. */
+#define TRIALS_SETTLE_MS 1000
 #define TRIALS_PAUSE_MS_MAX 30000
 
 struct trial_batch;
@@ -40,6 +41,8 @@ struct trials {
 	bool has_turn;		    /* The combiner has used the API server last. */
 	bool has_failure;	    /* in this sweep */
 	uint64_t slow_coverage;	    /* of a change whose answer was slow, or 0 */
+	uint64_t context;	    /* of the last batch with requests; see webhooks_context() */
+	bool has_waited;	    /* for the API server to learn of that context */
 	int64_t due_ms;		    /* Nothing is tried before this time. */
 	int64_t sweep_ms, pause_ms; /* News can bring the next sweep forward, */
 	int64_t rest_ms;	    /* but not before this time. */

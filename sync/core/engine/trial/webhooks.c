@@ -39,22 +39,28 @@ static bool add_configuration(void *context, const struct keys_row *row)
 	return list->webhooks;
 }
 
-/* Unless a configuration has changed, this reads only the index in memory. */
-static enum err load_list(struct engine *engine, const char *resource, struct webhook_list *list)
+/* add_revision() reads only the index in memory. */
+static enum err scan(struct engine *engine, const char *resource, survey_visit_fn *fn,
+		     struct webhook_list *list)
 {
 	const struct bytes registry = rules_registry(engine->config.ledger.rules);
-	char prefix[RULES_TEXT_BYTES_MAX + sizeof("/" VALIDATING_WEBHOOKS "/")];
-	struct webhook_list loaded = {0};
-	enum err e;
+	char prefix[RULES_TEXT_BYTES_MAX + sizeof("/" CRD_FOLDER)];
 
-	snprintf(prefix, sizeof(prefix), "%.*s%s/", (int)registry.size, (const char *)registry.data,
+	snprintf(prefix, sizeof(prefix), "%.*s%s", (int)registry.size, (const char *)registry.data,
 		 resource);
-	e = survey_scan(engine, bytes_of_string(prefix), false, add_revision, &loaded);
+	return survey_scan(engine, bytes_of_string(prefix), fn != add_revision, fn, list);
+}
+
+static enum err load_list(struct engine *engine, const char *resource, struct webhook_list *list)
+{
+	struct webhook_list loaded = {0};
+	enum err e = scan(engine, resource, add_revision, &loaded);
+
 	if (e || loaded.signature == list->signature)
 		return e;
 	loaded.webhooks = json_array();
 	if (loaded.webhooks)
-		e = survey_scan(engine, bytes_of_string(prefix), true, add_configuration, &loaded);
+		e = scan(engine, resource, add_configuration, &loaded);
 	if (e || !loaded.webhooks) {
 		json_decref(loaded.webhooks);
 		return e ? e : fault(ERR_NOMEM, "the webhooks of the site");
@@ -66,11 +72,24 @@ static enum err load_list(struct engine *engine, const char *resource, struct we
 
 enum err webhooks_load(struct engine *engine, struct webhooks *webhooks)
 {
-	enum err e = load_list(engine, VALIDATING_WEBHOOKS, &webhooks->validating);
+	enum err e = load_list(engine, VALIDATING_WEBHOOKS "/", &webhooks->validating);
 
 	return e || !json_array_size(webhooks->validating.webhooks)
 		       ? e
-		       : load_list(engine, MUTATING_WEBHOOKS, &webhooks->mutating);
+		       : load_list(engine, MUTATING_WEBHOOKS "/", &webhooks->mutating);
+}
+
+enum err webhooks_context(struct engine *engine, const struct webhooks *webhooks,
+			  uint64_t *ret_signature)
+{
+	struct webhook_list all = {.signature = webhooks->validating.signature +
+						webhooks->mutating.signature};
+	enum err e = scan(engine, "namespaces/", add_revision, &all);
+
+	if (!e)
+		e = scan(engine, CRD_FOLDER, add_revision, &all);
+	*ret_signature = all.signature;
+	return e;
 }
 
 void webhooks_fini(struct webhooks *webhooks)

@@ -38,6 +38,9 @@ struct webhook_subject {
 
 /* Decodes the configurations again if one has changed. */
 enum err webhooks_load(struct engine *engine, struct webhooks *webhooks);
+/* Returns a number that changes with the webhooks, the namespaces and the definitions. */
+enum err webhooks_context(struct engine *engine, const struct webhooks *webhooks,
+			  uint64_t *ret_signature);
 void webhooks_fini(struct webhooks *webhooks);
 
 /* Returns a bit for each validating webhook that covers the subject.  Webhooks can share a bit. */
