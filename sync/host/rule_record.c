@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define RECORD_NAME "kedge.rules"
+#define RECORD_NAME "sync/last-rules"
 
 /* Returns 0 or an errno. */
 static int read_record(const char *data_dir, struct buffer *record)
@@ -59,11 +59,12 @@ void rule_record_save(const char *data_dir, struct bytes text)
 	struct buffer record = BUFFER_INIT(RULES_FILE_BYTES_MAX);
 	const bool is_current =
 		!read_record(data_dir, &record) && bytes_equal(buffer_bytes(&record), text);
-	char path[PATH_BYTES];
+	char path[PATH_BYTES], folder[PATH_BYTES];
 
 	buffer_fini(&record);
 	path_join(data_dir, RECORD_NAME, path);
-	if (is_current || (small_file_replace(path, text, 0600) && directory_sync(data_dir)))
+	if (is_current || (small_file_replace(path, text, 0600) &&
+			   directory_sync(path_join(data_dir, "sync", folder))))
 		return;
 	log_warn("sync: cannot record the rules; the next start tries again",
 		 LOG_STRING("file", path), LOG_STRING("error", strerror(errno)));

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* rule_record.h - a copy of the rule file in effect, for a start that finds the file empty.
  *
- * The copy is DATA_DIR/kedge.rules.  The built-in rules are no substitute for it, because they
- * would send the objects that the file keeps local.
+ * The copy is DATA_DIR/sync/last-rules, so that it accompanies the identity through a restore.  The
+ * built-in rules are no substitute for it, because they send the objects that the file keeps local.
  * Threads: any, but only one writer; the functions block on the disk.  Errors: logged. */
 #ifndef SYNC_HOST_RULE_RECORD_H
 #define SYNC_HOST_RULE_RECORD_H

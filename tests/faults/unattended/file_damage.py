@@ -33,7 +33,7 @@ SETTINGS = [
     (("sync/sites.agreed", "sync/sites.epoch", "mirrors"), ["etcd"]),
     (("sync/ca.*", "sync/hub.pem", "sync/sites.txt", "sync/advertise", "sync/box.[*]", "sync/paused.[*]",
       "kedge.sock.pods"), ["hub"]),
-    (("kedge.rules", "sync/witness[*]", "sync/enrol.lock", "sync/audit.left", "sync/[*].*"), ["site", "hub"]),
+    (("sync/last-rules", "sync/witness[*]", "sync/enrol.lock", "sync/audit.left", "sync/[*].*"), ["site", "hub"]),
     (("sync/*",), ["site"]),
     (("*",), ["single"]),
 ]
@@ -443,6 +443,14 @@ def empty_rule_file(site, where):
     rules.reload("rules: [{key: secrets, flow: never}]".encode("utf-16"))
     rules.restart(b"")
     require("a reload is recorded too", not rules.sends_secret())
+    server, snapshot = rules.server, site.directory / "night.db"
+    server.must("snapshot", "save", snapshot)
+    server.stop()
+    old = server.directory.rename(site.directory / "old")
+    server.must("snapshot", "restore", snapshot)
+    shutil.copytree(old / "sync", server.directory / "sync")
+    server.start()
+    require("a restored server keeps the rules", is_up(server) and not rules.sends_secret())
 
 
 def empty_rule_file_without_record(site):
@@ -450,7 +458,7 @@ def empty_rule_file_without_record(site):
     require("a file that never had rules selects the built-in ones", rules.sends_secret() and rules.warns())
     for content in bytes(100), b"":
         if not content:  # The newest rules cannot be recorded, and the previous ones are outdated.
-            (rules.server.directory / "kedge.rules.kedge.part").mkdir()
+            (rules.server.directory / "sync/last-rules.kedge.part").mkdir()
             rules.reload(b"rules: [{key: secrets, flow: never, why: newer}]")
         rules.restart(content)
         soon("sync is stopped", lambda: INVALID in alerts(rules.server))
@@ -474,7 +482,7 @@ def empty_rule_file_in_pair(site):
     site.flags = {member: ["--sync-rules", path] for member in "ab"}
     hub = start_hub(site)
     a, b = site.create(hub=hub)
-    soon("both record the rules", lambda: all((each.directory / "kedge.rules").exists() for each in (a, b)))
+    soon("both record the rules", lambda: all((each.directory / "sync/last-rules").exists() for each in (a, b)))
     site.stop()
     path.write_bytes(bytes(100))
     site.start()

@@ -152,6 +152,25 @@ static void test_only_the_approval_of_its_key_overrules_a_doubt(void **state)
 	finish();
 }
 
+static void test_a_doubt_outlasts_the_objects_of_the_site(void **state)
+{
+	(void)state;
+	start_encrypted("{}");
+	put_plain(hub, NEW);
+	rig_put(hub, OTHER, OLD_KEY "data");
+	exchange();
+	for (unsigned i = 0; i < MANY; i++)
+		rig_delete(site, numbered(SECRETS, i));
+	run();
+	run();
+	expect_held(2);
+	put_plain(site, SECRETS "0");
+	run();
+	run();
+	expect_held(1);
+	end();
+}
+
 /* The key is retired while the change waits at a gate. */
 static void test_an_approval_checks_the_value_again(void **state)
 {
@@ -606,6 +625,7 @@ int main(void)
 		TEST(test_a_site_that_begins_to_encrypt_holds_nothing),
 		TEST(test_a_site_without_encryption_scans_nothing),
 		TEST(test_only_the_approval_of_its_key_overrules_a_doubt),
+		TEST(test_a_doubt_outlasts_the_objects_of_the_site),
 		TEST(test_an_approval_checks_the_value_again),
 		TEST(test_the_release_of_a_dependent_change_checks_it_again),
 		TEST(test_an_overruled_doubt_stays_overruled_while_the_change_waits),

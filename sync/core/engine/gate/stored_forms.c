@@ -14,6 +14,8 @@
 #define WRITER_READS_MAX 8 /* for one assumption, while clients wait; nearly always one decides */
 #define WHY_BYTES 1024
 #define SECRETS "/registry/secrets/"
+#define WHY_UNUSED_KEY READS_KEY_MARK ": no object of this kind at the site is encrypted with "
+#define WHY_ALL_ENCRYPTED READS_PLAIN_MARK ": all objects of this kind at the site are encrypted"
 #define SHORT(text) (text).size < 256 ? (int)(text).size : 256, (const char *)(text).data
 
 struct stored_form {
@@ -36,7 +38,8 @@ struct assumption {
 	bool is_encrypted;	  /* or else the values are plain, or a definition */
 	struct versions versions; /* of a definition */
 	struct delivery_candidate *plain_writes;
-	bool is_made; /* in this run */
+	bool is_made;	  /* in this run */
+	bool was_refuted; /* by objects that the site may have deleted since */
 	enum { SCAN_NONE, SCAN_WANTED, SCAN_DONE } scan;
 	struct bytes why; /* it is wrong */
 };
@@ -158,6 +161,7 @@ enum err stored_forms_check_encryption(struct job *job, const struct reading *re
 	struct assumption wanted = {0}, *made;
 	struct form_entry before = {0};
 	struct stored_form after;
+	struct held_record former;
 	enum err e = read_form(reading->visible->value, NULL, &after);
 
 	if (!e && row->live && !row->is_lost)
@@ -173,6 +177,11 @@ enum err stored_forms_check_encryption(struct job *job, const struct reading *re
 	made = assume(job, &wanted, held);
 	if (!made)
 		return no_memory();
+	e = held_record_get(reading->stamper, reading->apply, reading->key, &former);
+	made->was_refuted |= slice_skip(&former.why, WHY_UNUSED_KEY) ||
+			     slice_skip(&former.why, WHY_ALL_ENCRYPTED);
+	if (e)
+		return e;
 	if (held->why.size || find_entry(&job->forms->replaced, value_digest(reading->key)))
 		return ERR_OK;
 	e = add_entry(job->forms, &job->forms->replaced, reading->key, before);
@@ -297,8 +306,8 @@ static bool visit_object(void *context, struct bytes key, int64_t revision)
 	return !check->e && !check->is_found;
 }
 
-/* No object has the assumed form.  An empty resource proves nothing, unless the rest of a full
- * resync may still bring its objects.  Of plain values, only Secrets wait for that. */
+/* No object has the assumed form.  An empty resource neither raises a doubt nor ends one, but the
+ * rest of a full resync may still bring its objects.  Of plain values, only Secrets wait. */
 static enum err judge_encryption(struct verification *check)
 {
 	const struct assumption *assumption = check->assumption;
@@ -308,21 +317,21 @@ static enum err judge_encryption(struct verification *check)
 	bool is_delivered;
 	enum err e;
 
-	if (!check->has_objects && !may_follow)
+	if (!check->has_objects && !may_follow && !assumption->was_refuted)
 		return ERR_OK;
 	e = delivered_is_any(engine->stamper, check->apply, assumption->plain_writes,
 			     &is_delivered);
 	if (assumption->is_encrypted)
-		snprintf(check->why, sizeof(check->why),
-			 READS_KEY_MARK
-			 ": no object of this kind at the site is encrypted with %.*s",
+		snprintf(check->why, sizeof(check->why), "%s%.*s",
+			 check->has_objects || assumption->was_refuted ? WHY_UNUSED_KEY
+								       : READS_KEY_MARK
+				 ": a full resync has not yet brought an object with ",
 			 SHORT(assumption->name));
 	else if (!is_delivered)
 		snprintf(check->why, sizeof(check->why), "%s",
 			 engine->reveal ? DELIVERED_UNKNOWN_MARK
-					: READS_PLAIN_MARK
-				 ": all objects of this kind at the site are encrypted, so its "
-				 "apiserver may lack the provider identity");
+					: WHY_ALL_ENCRYPTED
+				 ", so its apiserver may lack the provider identity");
 	return e;
 }
 
