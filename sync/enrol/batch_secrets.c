@@ -16,7 +16,8 @@
 	"passw,pass word,passphrase,passcode,passkey,pwd,pswd,secret,token,credential,psk ," \
 	"kubeconfig,connection string,community string,snmp community,snmpcommunity,kennwor," \
 	"wachtwoord,mot de passe,motdepasse,contrase, pass , pw , pws , key , keys , pin , pins ," \
-	" pincode , puk , otp , totp , cred , creds , auth , bearer , jwt , mdp , senha , clave "
+	" pincode , puk , otp , totp , cred , creds , auth , bearer , jwt , mdp , senha , clave ," \
+	" wpa ,bitlocker recovery"
 /* One of these and an ending make a secret, as in "apikey", "rootpw" and "door code". */
 #define OWNERS \
 	"access,activation,admin,alarm,api,auth,bios,bitlocker,bmc,db,door,drac,encryption,ilo," \

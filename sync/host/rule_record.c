@@ -59,12 +59,12 @@ void rule_record_save(const char *data_dir, struct bytes text)
 	struct buffer record = BUFFER_INIT(RULES_FILE_BYTES_MAX);
 	const bool is_current =
 		!read_record(data_dir, &record) && bytes_equal(buffer_bytes(&record), text);
-	char path[PATH_BYTES], folder[PATH_BYTES];
+	char path[PATH_BYTES], folder[PATH_BYTES], problem[ENROL_PROBLEM_BYTES];
 
 	buffer_fini(&record);
 	path_join(data_dir, RECORD_NAME, path);
-	if (is_current || (small_file_replace(path, text, 0600) &&
-			   directory_sync(path_join(data_dir, "sync", folder))))
+	if (is_current || (!folder_make(data_dir, false, folder, problem) &&
+			   small_file_replace(path, text, 0600) && directory_sync(folder)))
 		return;
 	log_warn("sync: cannot record the rules; the next start tries again",
 		 LOG_STRING("file", path), LOG_STRING("error", strerror(errno)));

@@ -19,10 +19,11 @@ static bool is_linked(json_t *row)
 
 /* Members of a row that a column shows, or that are left to JSON and `kedge peers`. */
 static const char *const routine[] = {
-	"peer",	       "site",	     "hub",	"engine",	"state",	 "status",
-	"paused",      "link",	     "lag",	"lag-ms",	"lag-revisions", "linked-since",
-	"conflicts",   "held",	     "roots",	"compared",	"last-even",	 "stalled-ms",
-	"stalled-why", "site-holds", "invited", "never-synced", "site-problems", "hub-addresses",
+	"peer",		 "site",	 "hub",		  "engine",	   "state",
+	"status",	 "paused",	 "link",	  "lag",	   "lag-ms",
+	"lag-revisions", "linked-since", "conflicts",	  "held",	   "roots",
+	"compared",	 "last-even",	 "stalled-ms",	  "stalled-why",   "site-holds",
+	"invited",	 "never-synced", "site-problems", "hub-addresses", "lost-edits",
 };
 
 static bool is_routine(const char *name)

@@ -100,7 +100,8 @@ def refusals(site):
 
 def secrets(site):
     hub = start_hub(site)
-    secret = ("bmc_password,BMCPassword2,iLO PW,rootpw,Wi-Fi Pass,wifipass,WPA-PSK,tillKey,APIkey,SSH key (root),PIN,"
+    secret = ("WPA2,BitLocker Recovery,"
+              "bmc_password,BMCPassword2,iLO PW,rootpw,Wi-Fi Pass,wifipass,WPA-PSK,tillKey,APIkey,SSH key (root),PIN,"
               "PINs,k3s_token,clientSecret,Secrets,Door code,Pwd,passwd,Passphrase,Credentials,SNMP community,Kennwort,"
               "Contraseña,Mot de passe,example.com/password,Secretary password,Key account key").split(",")
     innocent = ("keyboard,passage,turnkey,Turn-key,Key account,Secretary,bypass,compass,spin,shipping,monkey,author,"

@@ -12,8 +12,8 @@
 
 #define WHY_BYTES 512 /* fits an API group of 253 bytes and a version of 63 */
 #define DOUBT_REMEDY \
-	BYTES_LITERAL(". Give the twin's apiserver the site's EncryptionConfiguration and write " \
-		      "the object again, or approve this key if the site's apiserver can read it")
+	BYTES_LITERAL(". Approve this key if the site's apiserver can read it. Otherwise reject " \
+		      "it, and write it again in a twin with the site's EncryptionConfiguration")
 
 /* Whether this site wrote the effective value.  An encrypted value is never split into fields, so
  * one sibling holds all of it. */
