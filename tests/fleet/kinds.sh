@@ -3,7 +3,8 @@
 #
 # kinds.sh : for every built-in kind, delivery through a Placement must equal `kubectl apply` at the site. This script
 # starts the clusters, and kinds.py compares them. HUB=sqlite (the default) or HUB=etcd.
-# With WEBHOOK=1, the site tries each change with a dry run, because a webhook that fails open covers everything.
+# With WEBHOOK=1, the site tries each change with a dry run, because a webhook that fails open covers everything. Its
+# Pods then arrive after the quota, which counts them only at its next resync, within five minutes.
 # Ends with "N passed, N failed"; exit 77 = Kubernetes cannot be built here.
 set -u
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
