@@ -170,7 +170,7 @@ enum status {
 	  " `kedge site remove NAME --purge` at the hub") \
 	X(SITE_ENCRYPTS, ANSWER, STATUS_FAILED_PRECONDITION, \
 	  "kedge: cannot store an unencrypted Secret, because the site encrypts all its Secrets" \
-	  " and may be unable to read it. Run `kedge twin` with the site's" \
+	  " and may be unable to read it. Run `kedge twin SITE` with the site's" \
 	  " --encryption-provider-config")
 
 enum err {

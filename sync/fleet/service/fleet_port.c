@@ -297,8 +297,8 @@ static int start(void *context)
 
 	if (!site_tls_open(&port->tls, port->fleet)) {
 		site_tls_close(&port->tls);
-		log_warn("fleet: cannot sign with ca.key, so the kubeconfigs of `kedge fleet "
-			 "kubeconfig` do not work; restore that file and restart",
+		log_warn("fleet: cannot sign with ca.key, so the kubeconfigs of the sites' twins "
+			 "do not work; restore that file and restart",
 			 LOG_STRING("dir", port->fleet->files.dir));
 	}
 	port->count_max = CONNECTIONS_MAX;
