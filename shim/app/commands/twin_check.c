@@ -35,8 +35,8 @@ static const char *warning_for(const json_t *status, const json_t *row)
 	    object_json_integer(row, "held-at-site"))
 		return "the site holds changes, which `kedge pending list` shows. The new machine "
 		       "starts from the twin, where these changes and deletions have already "
-		       "happened. Before the machine joins, correct denied objects in the twin, "
-		       "and set the volumes that you need to Retain there.";
+		       "happened. Before the machine joins, set the volumes that you need to "
+		       "Retain in the twin.";
 	return NULL;
 }
 

@@ -185,6 +185,7 @@ void engine_tick(struct engine *engine)
 	complete_tick(engine);
 	site_holds_tick(engine);
 	lost_edit_sync_tick(engine);
+	admitted_tick(engine);
 	list_for_each (node, &engine->peers)
 		tick_peer(container_of(node, struct engine_peer, node), now_ms);
 	engine_pump(engine);

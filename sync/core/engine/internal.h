@@ -180,8 +180,7 @@ struct engine_peer {
 	uint64_t job_slices;	  /* They count as progress: both directions can wait for them. */
 	unsigned resync_timeouts; /* Each doubles the wait for the first answer (ask.c). */
 	int64_t opening_ms;	  /* horizon.c has it under way */
-	/* proofs.h: the value in the peer's hello, and this store's head at the handshake. */
-	int64_t proofs_from, backlog_end;
+	int64_t proofs_from, backlog_end; /* proofs.h: from its hello, and the head at that time */
 	struct { /* site_rules.h */
 		struct buffer text;
 		bool is_due, is_saving;
@@ -190,6 +189,7 @@ struct engine_peer {
 		uint64_t digest; /* of the table that the peer has sent or received last */
 		struct buffer received;
 	} lost_edits;
+	struct admitted_exchange admitted;
 	struct peer_status status;
 };
 

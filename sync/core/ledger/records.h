@@ -38,6 +38,7 @@
  *   former-owners               the owners that objects have lost (former_owners.h)
  *   breaker                     the deletes that peers have brought lately (breaker.h)
  *   site-holds                  at a hub: the site's held changes, and decisions (site_holds.h)
+ *   site-admitted               at a hub: the writes that have passed at the site (admitted.h)
  *   hub-decision                at a site: the hub's newest decision (hub_decision.h)
  *   due/KEY                     its deletion is to be completed here (complete.c)
  *   unacked/SLOT                a delete in a twin that its site has not acknowledged (unacked.h)

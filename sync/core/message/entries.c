@@ -252,5 +252,6 @@ static const struct message_field entry_parts[] = {
 	[12] = PART(BYTES, entry, unseen),
 	[13] = PART(BOOL, entry, is_deferred),
 	[14] = PART(BOOL, entry, is_mismatch),
+	[15] = PART_TO(ENUM_OPEN, entry, admission, ADMISSION_UNKNOWN),
 };
 const struct message_field entry_part = TABLE(0, entry_parts);

@@ -81,6 +81,7 @@ struct hello {
 	int64_t written_behind;
 	struct bytes release;	    /* KEDGE_VERSION; empty up to release 0.7.0 */
 	uint64_t lost_edits_digest; /* sync/core/engine/decision/lost_edit_sync.h */
+	uint64_t admitted_digest;   /* sync/core/engine/trial/admitted.h */
 	/* Sent but never read.  Without them, releases up to 0.7.0 turn these features off. */
 	bool takes_health, tells_gated, takes_segments;
 	bool checks_receipts, shares_held, supports_access;

@@ -116,6 +116,7 @@ static const struct message_field hello[] = {
 	[46] = PART(BOOL, hello, merges_nodes),
 	[47] = PART(REVISION, hello, written_behind),
 	[48] = PART(BYTES, hello, release),
+	[49] = PART(FIXED64, hello, admitted_digest),
 	[51] = PART(FIXED64, hello, lost_edits_digest),
 };
 
@@ -306,7 +307,7 @@ static const struct message_field access_parts[] = {
 	[7] = TABLE(AT(access_message, request), access_request_parts),
 };
 
-static const struct message_field lost_edits[] = {[1] = {.type = PART_BYTES}};
+static const struct message_field only_bytes[] = {[1] = {.type = PART_BYTES}};
 
 /* --- the envelope ----------------------------------------------------------------------------- */
 
@@ -329,7 +330,8 @@ static const struct message_field kinds[MESSAGE_KINDS] = {
 	[MESSAGE_HELD_REPORT] = TABLE(0, held_report),
 	[MESSAGE_HELD_DECISION] = TABLE(0, held_decision),
 	[MESSAGE_ACCESS] = TABLE(0, access_parts),
-	[MESSAGE_LOST_EDITS] = TABLE(0, lost_edits),
+	[MESSAGE_LOST_EDITS] = TABLE(0, only_bytes),
+	[MESSAGE_ADMITTED] = TABLE(0, only_bytes),
 };
 
 enum err message_encode(const struct message *message, struct buffer *buffer)

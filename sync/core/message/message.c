@@ -33,6 +33,7 @@ void message_fini(struct message *message)
 	case MESSAGE_HELD_REPORT:
 	case MESSAGE_HELD_DECISION:
 	case MESSAGE_LOST_EDITS:
+	case MESSAGE_ADMITTED:
 	case MESSAGE_ACCESS:
 	case MESSAGE_KINDS:
 		break;
@@ -61,6 +62,7 @@ const char *message_name(enum message_kind kind)
 		[MESSAGE_HELD_DECISION] = "held_decision",
 		[MESSAGE_ACCESS] = "pod_access",
 		[MESSAGE_LOST_EDITS] = "lost_edits",
+		[MESSAGE_ADMITTED] = "admitted",
 	};
 
 	return kind < MESSAGE_KINDS && names[kind] ? names[kind] : "unknown";
@@ -215,6 +217,7 @@ bool message_is_sound(const struct message *message)
 	case MESSAGE_HELD_DECISION:
 		return held_decision_is_sound(&message->as.held_decision);
 	case MESSAGE_LOST_EDITS:
+	case MESSAGE_ADMITTED:
 	case MESSAGE_ACCESS:
 	case MESSAGE_SESSION_COMPARE:
 	case MESSAGE_SESSION_CLOSE:

@@ -35,6 +35,16 @@ struct key_range { /* [key, end); an empty end: to the last key */
 	struct bytes end;
 };
 
+/* What a hub knows about its site's admission of a key (sync/core/engine/trial/admitted.h). */
+enum entry_admission {
+	ADMISSION_NOT_REPORTED,
+	ADMISSION_PASSED,  /* All writes from the cloud have been effective at the site. */
+	ADMISSION_NEW,	   /* The site has never received the object. */
+	ADMISSION_CHANGED, /* It has not received a write from the cloud, or it holds one. */
+	ADMISSION_DENIED,  /* by a webhook whose failure policy is Ignore */
+	ADMISSION_UNKNOWN, /* Values that a newer release adds are decoded as this one. */
+};
+
 /* What one key is: the meta of its row beside its visible value (sync/core/merge/meta.h). */
 struct entry {
 	struct bytes key;
@@ -55,6 +65,7 @@ struct entry {
 	bool is_private;
 	bool is_deferred; /* With is_private: the key is large, and is to be fetched last. */
 	bool is_mismatch; /* In pages: see sync/core/engine/resync/mismatch.h. */
+	enum entry_admission admission; /* in the pages of a hub */
 	/* Digests of the key's values in the sender's journal (sync/core/ledger/unseen.h). */
 	struct bytes unseen;
 };
@@ -187,6 +198,7 @@ enum message_kind {
 	MESSAGE_HELD_DECISION,
 	MESSAGE_ACCESS,
 	MESSAGE_LOST_EDITS,
+	MESSAGE_ADMITTED,
 	MESSAGE_KINDS
 };
 
@@ -212,6 +224,7 @@ struct message {
 		struct held_decision held_decision;
 		struct access_message access;
 		struct bytes lost_edits; /* the table of sync/core/ledger/lost_table.h */
+		struct bytes admitted;	 /* the report of sync/core/engine/trial/admitted.h */
 	} as;
 };
 

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(TESTS / folder) for folder in ("lib", "sync/controllers", "sync/edits")]
@@ -172,7 +173,7 @@ def credential(case, webhook):
     eventually("the report ends", lambda: "KedgeAdmissionIncomplete" not in json.dumps(status(case.site.server)))
 
 
-def eviction(case, _):
+def eviction(case, _, **options):
     """The twin's budget still counts a Pod that the disconnected site has lost."""
     for name in "ab":
         case.site.create("pods", name, {"labels": {"app": "db"}}, spec=pod_spec("db"))
@@ -185,12 +186,43 @@ def eviction(case, _):
     case.site.kubectl("delete pod b")
     case.expect("no Pod may go", allowed, "0", [case.site])
     case.twin.api.request("POST", f"/api/v1/namespaces/{case.name}/pods/a/eviction",
-                          manifest("Eviction", "policy/v1", "a"))
+                          manifest("Eviction", "policy/v1", "a", deleteOptions=options))
     case.cluster.link.open()
-    expect_pending(case, "pods/eviction/a", "disruption budget")
+    expect_pending(case, f"pods/{case.name}/a", "disruption budget")
     require("the last Pod stays", "deletionTimestamp" not in case.site.get("pods", "a")["metadata"])
     case.site.create("pods", "c", {"labels": {"app": "db"}}, spec=pod_spec("db"))
     case.expect("the Pod is evicted", lambda user: user.get("pods", "a"), None)
+
+
+def immediate(case, webhook):
+    eviction(case, webhook, gracePeriodSeconds=0)
+
+
+def replacement(case, webhook):
+    """The new machine gets what the old one had, and tries the rest."""
+    case.twin.apply(deployment("old", "forbidden"))
+    case.site.apply(deployment("edited", "web"))
+    for name in "old", "edited":
+        expect_ready(case, name)
+    add_webhook(case, webhook)
+    case.twin.apply(deployment("denied", "forbidden"))
+    case.twin.apply(deployment("edited", "forbidden"))
+    eventually("the hub shows both denials", lambda: case.twin.server.must(
+        "pending", "list", "--site", "shop").count("deployments/replacement/") >= 2)
+    time.sleep(3)  # The site reports at most every two seconds.
+    case.cluster.lose_site()
+    case.twin.apply(deployment("later", "forbidden"))
+    case.twin.apply(deployment("web", "web"))
+    case.cluster.replace_site()
+    case = Case(case.cluster, case.name, "site")
+    expect_ready(case, "web")
+    for name in "denied", "edited", "later":
+        expect_pending(case, f"deployments/{case.name}/{name}", DENIED.format(case.name))
+    case.expect("only the admitted objects are there", lambda user: {
+        found["metadata"]["name"] for found in user.list("deployments")}, {"old", "web"}, [case.site])
+    case.twin.kubectl("delete deployment denied later")
+    case.twin.apply(deployment("edited", "web", 2))
+    expect_ready(case, "edited", 2)
 
 
 class Fleet(Program):
@@ -252,8 +284,8 @@ def placement(case, webhook):
     require("no receipt was tried", not webhook.tried("kedge-system"))
 
 
-SCENARIOS = {scenario.__name__: scenario
-             for scenario in (application, pods, debugger, broken, labelled, credential, eviction, placement)}
+SCENARIOS = {scenario.__name__: scenario for scenario in (
+    application, pods, debugger, broken, labelled, credential, eviction, immediate, placement, replacement)}
 
 
 def run(cluster, webhook, name):
@@ -263,7 +295,7 @@ def run(cluster, webhook, name):
             case.twin.create("namespaces", name)
             case.expect("the namespace is ready", lambda user: bool(user.get("serviceaccounts", "default")))
         SCENARIOS[name](case, webhook)
-        expect_settled(case)
+        expect_settled(Case(cluster, name, "site"))
         check(name, True)
     except Failed as error:
         check(name, False, error)

@@ -14,7 +14,7 @@ from checks import PATIENCE_S, Failed, Skipped, eventually, happens, require
 from machines import ROOT
 from oracle import damage
 from programs import Program, Proxy, SiteApiServer, TwinApiServer, build, kube_bin
-from stores import SingleSite, SqliteHub
+from stores import SingleSite, SqliteHub, destroy
 
 CLAIMS, VOLUMES = "persistentvolumeclaims", "persistentvolumes"
 GROUPS = {"storageclasses": "storage.k8s.io", "leases": "coordination.k8s.io",
@@ -146,6 +146,19 @@ class Cluster:
         self.site.await_credential()
         for watch in self.watches:
             watch.start()
+
+    def lose_site(self):
+        for machine in self.machines.machines:
+            if machine.directory.name in ("controllers", "scheduler", "kwok", "apiserver"):
+                machine.kill()
+        destroy(self.site.server)
+
+    def replace_site(self):
+        """Follows the manual: the control plane starts when the site is in sync."""
+        self.site.join(self.hub.server.ask("site", "replace", "shop", "--address", self.link.address)["token"])
+        eventually("the new machine is in sync", self.site.is_in_sync)
+        self.api_server.start(self.site.server.address)
+        self.start_controllers()
 
     def start_controllers(self):
         """Without leader election and with a long grace period, a busy machine causes no restarts or evictions."""

@@ -1,171 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_inspect_admission.c - a site tries the hub's changes with its API server first. */
 #include "sync/core/engine/trial/trial_change.h"
-#include "sync/core/engine/trial/trials.h"
 #include "sync/fleet/images/image_holder.h"
 #include "sync/fleet/layout.h"
 #include "sync/kube/upgrade_definition.h"
-#include "tests/unit/inspect/api_server.h"
+#include "tests/unit/inspect/policy_server.h"
 
-#define POLICY "/registry/validatingwebhookconfigurations/policy"
-#define MAP "/registry/configmaps/shop/map"
-#define POD "/registry/pods/shop/web"
-#define DENIAL "admission webhook \"policy.example\" denied the request:\n\n no bad\tthings"
-#define BROKEN "Internal error occurred: failed calling webhook \"policy.example\": refused"
-#define CONTAINER "'containers':[{'name':'a'}]"
-#define DEBUGGER CONTAINER ",'ephemeralContainers':[{'name':'debug'}]"
-
-/* The API server denies each object with the word "bad", and mutates one with "inject". */
-static struct policy_server {
-	unsigned requests;
-	unsigned status; /* If `message` is set, each answer is this failure. */
-	const char *message, *reason;
-	int64_t takes_ms;
-	bool allows_debugging;
-} policy;
-
-static bool allows_debugging(void *context, struct bytes namespace)
-{
-	(void)context;
-	return policy.allows_debugging && bytes_equal(namespace, BYTES_LITERAL("shop"));
-}
-
-static bool answer_request(void)
-{
-	const char *message = policy.message;
-	unsigned code = message ? policy.status : 201;
-	json_t *body;
-	char *text;
-
-	if (!api.is_called)
-		return false;
-	if (!message && strstr(api.body, "bad")) {
-		message = DENIAL;
-		code = 400;
-	}
-	body = message ? json_pack("{ss ss*}", "message", message, "reason", policy.reason)
-		       : json_loads(api.body, 0, NULL);
-	if (strstr(api.body, "inject"))
-		json_object_set_new(json_object_get(body, "spec"), "hostPID", json_false());
-	text = json_dumps(body, 0);
-	api.is_called = false;
-	policy.requests++;
-	rig.now_ms += policy.takes_ms;
-	engine_api_answered(site->engine, code, bytes_of_string(code ? text : message));
-	free(text);
-	json_decref(body);
-	return true;
-}
-
-/* Lets the site send its first request. */
-static void await_request(void)
-{
-	settle();
-	settle();
-}
-
-static void serve(void)
-{
-	for (unsigned i = 0; i < 5; i++) {
-		settle();
-		for (unsigned j = 0; j < 200 && answer_request(); j++)
-			rig_settle(&rig);
-	}
-}
-
-static void sweep(void)
-{
-	serve();
-	rig.now_ms += TRIALS_PAUSE_MS_MAX;
-	serve();
-}
-
-/* The texts have single quotes in the place of double ones. */
-static void store(struct rig_site *server, const char *key, const char *type, const char *uid,
-		  const char *metadata, const char *rest)
-{
-	char text[2048];
-
-	snprintf(text, sizeof(text), "{%s,'metadata':{'name':'%s','uid':'%s'%s},%s}", type,
-		 strrchr(key, '/') + 1, uid, metadata, rest);
-	for (char *at = text; (at = strchr(at, '\''));)
-		*at = '"';
-	rig_put(server, key, text);
-}
-
-static void put_map(struct rig_site *server, const char *key, const char *metadata,
-		    const char *value)
-{
-	char data[128];
-
-	snprintf(data, sizeof(data), "'data':{'a':'%s'}", value);
-	store(server, key, "'kind':'ConfigMap','apiVersion':'v1'", "1", metadata, data);
-}
-
-static void put_pod(struct rig_site *server, const char *uid, const char *metadata,
-		    const char *spec, const char *pod_status)
-{
-	char rest[512];
-
-	snprintf(rest, sizeof(rest), "'spec':{%s},'status':{%s}", spec, pod_status);
-	store(server, POD, "'kind':'Pod','apiVersion':'v1'", uid, metadata, rest);
-}
-
-static void put_webhook(struct rig_site *server, const char *key, const char *resources,
-			const char *more)
-{
-	char rest[1024];
-
-	snprintf(rest, sizeof(rest),
-		 "'webhooks':[{'name':'policy.example','clientConfig':{'service':{'namespace':"
-		 "'shop','name':'judge'}},'rules':[{'apiGroups':['*'],'operations':['CREATE',"
-		 "'UPDATE'],'resources':[%s]}]%s}]",
-		 resources, more);
-	store(server, key,
-	      "'kind':'ValidatingWebhookConfiguration','apiVersion':'admissionregistration.k8s.io/"
-	      "v1'",
-	      "1", "", rest);
-}
-
-static void start_apart(const char *gates, const char *resources)
-{
-	memset(&policy, 0, sizeof(policy));
-	start_twin(gates);
-	site->config.host.allows_debugging = allows_debugging;
-	start_api(NULL);
-	if (resources)
-		put_webhook(site, POLICY, resources, "");
-	meet();
-	part();
-}
-
-static void reconnect(void)
-{
-	rig.link_count = 0;
-	rig_connect(&rig, HUB, BERLIN);
-	serve();
-}
-
-static void start_policy(const char *resources)
-{
-	transfer = BY_WINDOW;
-	start_apart("{}", resources);
-	reconnect();
-}
-
-static void expect_reason(const char *text)
-{
-	ask(BERLIN, "pending list");
-	says(text);
-}
-
-static void conclude(void)
-{
-	serve();
-	rig_expect_equal(&rig);
-	expect_held(0);
-	end();
-}
+#define BUDGET "/registry/poddisruptionbudgets/shop/web"
 
 static void test_an_accepted_change_needs_no_operator(void **state)
 {
@@ -571,7 +412,7 @@ static void test_an_eviction_from_an_outage_is_repeated_at_the_site(void **state
 	transfer = BY_WINDOW;
 	start_apart("{}", NULL);
 	put_pod(site, "1", "", CONTAINER, "");
-	put_at(site, "/registry/poddisruptionbudgets/shop/web", "PodDisruptionBudget", "", "");
+	put_at(site, BUDGET, "PodDisruptionBudget", "", "");
 	reconnect();
 	part();
 	put_pod(site, "1", "", CONTAINER, "'phase':'Running'");
@@ -584,6 +425,73 @@ static void test_an_eviction_from_an_outage_is_repeated_at_the_site(void **state
 	policy.message = NULL;
 	sweep();
 	assert_false(is_intact(site, POD));
+	conclude();
+}
+
+static void put_budget(struct rig_site *server, const char *budget_status)
+{
+	store(server, BUDGET, "'kind':'PodDisruptionBudget','apiVersion':'policy/v1'", "1", "",
+	      budget_status);
+}
+
+/* The twin removes the Pod at once, and then spends its budget again. */
+static void remove_pod_in_outage(const char *gates, const char *evicted)
+{
+	char text[128];
+
+	start_apart(gates, NULL);
+	site->config.reveal_keys = transfer == BY_MANY_COMMITS;
+	restart_site();
+	put_pod(site, "1", "", CONTAINER, "");
+	put_budget(site, "'status':{'disruptionsAllowed':2}");
+	reconnect();
+	part();
+	rig.link_count = 0;
+	put_budget(site, "'status':{'disruptionsAllowed':0}");
+	rig_delete(hub, POD);
+	snprintf(text, sizeof(text), "'status':{'disruptedPods':{'%s':'now'}}", evicted);
+	put_budget(hub, text);
+	policy = (struct policy_server){.status = 429, .message = "Cannot evict pod"};
+	deliver();
+	reconnect();
+}
+
+static void test_an_eviction_without_a_grace_period_is_repeated_too(void **state)
+{
+	static const char *const gates[] = {
+		"{}", "{on-reconnect: hold-if, hold-if: {changes-more-than: 9}}"};
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++)
+		for (transfer = BY_WINDOW; transfer <= BY_MANY_COMMITS; transfer++) {
+			remove_pod_in_outage(gates[i], "web");
+			assert_string_equal(api.path, "/api/v1/namespaces/shop/pods/web/eviction");
+			assert_non_null(strstr(api.body, "\"gracePeriodSeconds\":0"));
+			put_budget(site, "'status':{'disruptionsAllowed':0,'currentHealthy':1}");
+			put_pod(site, "1", "", CONTAINER, "'phase':'Running'");
+			sweep();
+			expect_reason("eviction: kedge tries again");
+			assert_true(is_intact(site, POD));
+			policy.message = NULL;
+			sweep();
+			assert_null(rig_get(site, POD));
+			conclude();
+		}
+}
+
+static void test_a_forced_deletion_ignores_the_budget(void **state)
+{
+	(void)state;
+	transfer = BY_WINDOW;
+	remove_pod_in_outage("{}", "web-2");
+	assert_int_equal(policy.requests, 0);
+	assert_null(rig_get(site, POD));
+	put_pod(site, "2", "", CONTAINER, "");
+	put_budget(hub, "'status':{'disruptedPods':{'web':'now'}}");
+	serve();
+	rig_delete(hub, POD);
+	serve();
+	assert_int_equal(policy.requests, 0);
 	conclude();
 }
 
@@ -702,6 +610,8 @@ int main(void)
 		cmocka_unit_test(test_without_a_credential_only_pods_are_held),
 		cmocka_unit_test(test_a_debugger_needs_pod_access),
 		cmocka_unit_test(test_an_eviction_from_an_outage_is_repeated_at_the_site),
+		cmocka_unit_test(test_an_eviction_without_a_grace_period_is_repeated_too),
+		cmocka_unit_test(test_a_forced_deletion_ignores_the_budget),
 		cmocka_unit_test(test_the_hub_can_repair_a_broken_webhook),
 		cmocka_unit_test(test_a_new_webhook_does_not_overtake_what_it_needs),
 		cmocka_unit_test(test_a_pod_waits_for_the_webhook_that_arrives_with_it),

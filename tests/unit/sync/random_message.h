@@ -149,6 +149,7 @@ static inline void random_hello(struct arena *arena, struct hello *hello)
 	hello->has_local_rules = random_below(2);
 	hello->held_digest = random_number(64);
 	hello->lost_edits_digest = random_number(64);
+	hello->admitted_digest = random_number(64);
 	hello->checks_receipts = random_below(2);
 	hello->release = random_run(arena, 0, 20);
 	hello->run = random_number(64);
@@ -231,6 +232,7 @@ static inline void random_page(struct arena *arena, struct session_page *page)
 		struct entry *entry = &page->entries[i];
 
 		entry->is_private = !entry->live && !entry->meta.size && random_below(2);
+		entry->admission = (enum entry_admission)random_below(ADMISSION_UNKNOWN + 1);
 	}
 }
 
@@ -404,6 +406,9 @@ static inline void random_message(struct arena *arena, enum message_kind kind,
 	case MESSAGE_LOST_EDITS:
 		message->as.lost_edits = random_run(arena, 0, 200);
 		break;
+	case MESSAGE_ADMITTED:
+		message->as.admitted = random_run(arena, 0, 200);
+		break;
 	case MESSAGE_KINDS:
 		assert(!"a kind");
 	}
@@ -436,7 +441,8 @@ static inline bool same_entry(const struct entry *a, const struct entry *b)
 	       a->is_delta == b->is_delta && a->base_digest == b->base_digest &&
 	       bytes_equal(a->value, b->value) && a->value_digest == b->value_digest &&
 	       a->wildcard == b->wildcard && a->is_private == b->is_private &&
-	       a->touch_count == b->touch_count && a->revision == b->revision;
+	       a->admission == b->admission && a->touch_count == b->touch_count &&
+	       a->revision == b->revision;
 }
 
 static inline bool same_entries(const struct entry *a, const struct entry *b, size_t count)
@@ -484,6 +490,7 @@ static inline bool same_hello(const struct hello *a, const struct hello *b)
 	       a->tells_gated == b->tells_gated && a->takes_segments == b->takes_segments &&
 	       a->shares_held == b->shares_held && a->held_digest == b->held_digest &&
 	       a->lost_edits_digest == b->lost_edits_digest && a->run == b->run &&
+	       a->admitted_digest == b->admitted_digest &&
 	       a->rolls_back == b->rolls_back && a->run_before == b->run_before &&
 	       a->supports_access == b->supports_access && a->proofs_from == b->proofs_from &&
 	       bytes_equal(a->hub_addresses, b->hub_addresses) &&
@@ -649,6 +656,8 @@ static inline bool same_message(const struct message *a, const struct message *b
 		return same_access(&a->as.access, &b->as.access);
 	case MESSAGE_LOST_EDITS:
 		return bytes_equal(a->as.lost_edits, b->as.lost_edits);
+	case MESSAGE_ADMITTED:
+		return bytes_equal(a->as.admitted, b->as.admitted);
 	case MESSAGE_KINDS:
 		break;
 	}

@@ -10,6 +10,7 @@
 #include "shim/base/slice.h"
 #include "sync/core/engine/gate/contents.h"
 #include "sync/core/engine/gate/held_index.h"
+#include "sync/core/engine/trial/spent_budget.h"
 #include "sync/core/rules/gates.h"
 #include "sync/core/rules/site_secrets.h"
 
@@ -106,8 +107,14 @@ const struct guarded_key *gate_find_guarded(const struct gating *gating, struct 
 		       compare_guarded);
 }
 
-/* What is in them is looked at when it is known what becomes of them. */
-static enum err move_guarded(struct preparing *preparing, struct entry *entries, size_t count)
+static bool is_guarded(const struct preparing *preparing, const struct entry *entry)
+{
+	return gate_find_guarded(preparing->gating, entry->key);
+}
+
+/* Apart from that, the entries keep their order. */
+static enum err move_to_front(struct preparing *preparing, struct entry *entries, size_t count,
+			      bool (*is_first)(const struct preparing *, const struct entry *))
 {
 	struct entry *sorted = arena_calloc(preparing->arena, count, sizeof(*sorted));
 	size_t at = 0;
@@ -116,12 +123,13 @@ static enum err move_guarded(struct preparing *preparing, struct entry *entries,
 		return fault(ERR_NOMEM, "%zu entries", count);
 	for (int rest = 0; rest < 2; rest++)
 		for (size_t i = 0; i < count; i++)
-			if ((gate_find_guarded(preparing->gating, entries[i].key) == NULL) == rest)
+			if (is_first(preparing, &entries[i]) != rest)
 				sorted[at++] = entries[i];
 	memcpy(entries, sorted, count * sizeof(*sorted));
 	return ERR_OK;
 }
 
+/* What is in them is looked at when it is known what becomes of them. */
 static enum err find_guarded(struct preparing *preparing, struct entry *entries, size_t count)
 {
 	const struct engine *engine = preparing->engine;
@@ -143,7 +151,7 @@ static enum err find_guarded(struct preparing *preparing, struct entry *entries,
 		if (rules_find(engine->config.ledger.rules, entries[i].key)->guarded)
 			e = look_at_guarded(preparing, &entries[i]);
 	qsort(gating->guarded, gating->guarded_count, sizeof(*gating->guarded), compare_guarded);
-	return e || !gating->guarded_count ? e : move_guarded(preparing, entries, count);
+	return e || !gating->guarded_count ? e : move_to_front(preparing, entries, count, is_guarded);
 }
 
 /* --- the bootstrap data of k3s ---------------------------------------------------------------- */
@@ -178,6 +186,13 @@ static bool has_resource(const struct engine *engine, const struct entry *entrie
 	return false;
 }
 
+/* A disruption budget tells whether the removal of a Pod is an eviction, so it is merged first. */
+static bool is_budget(const struct preparing *preparing, const struct entry *entry)
+{
+	return entry->live &&
+	       slice_is(scope_key(preparing->engine->stamper->scope, entry->key).resource, BUDGETS);
+}
+
 enum err gate_prepare(struct gating *gating, struct job *job, struct entry *entries, size_t count)
 {
 	struct engine *engine = job->engine;
@@ -203,6 +218,8 @@ enum err gate_prepare(struct gating *gating, struct job *job, struct entry *entr
 		e = gate_count_for_breaker(job, entries, count);
 	if (!e)
 		e = find_bootstrap(&preparing, entries, count);
+	if (!e && gating->backlog.count && has_resource(engine, entries, count, BUDGETS))
+		e = move_to_front(&preparing, entries, count, is_budget);
 	if (!e)
 		e = survey_for_entries(&gating->survey, job, entries, count);
 	return e ? e : find_guarded(&preparing, entries, count);

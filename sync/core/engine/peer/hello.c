@@ -108,6 +108,8 @@ static void say_hello(struct engine_peer *peer, bool is_answer)
 	if (!e)
 		e = lost_edit_sync_write_hello(engine, &arena, hello);
 	if (!e)
+		e = admitted_write_hello(engine, &arena, hello);
+	if (!e)
 		e = say_vectors(engine, peer, hello);
 	if (e)
 		engine_die(engine, e);
@@ -419,6 +421,7 @@ void hello_receive(struct engine_peer *peer, const struct hello *hello)
 	site_holds_read_hello(peer, hello);
 	site_rules_read_hello(peer, hello);
 	peer->lost_edits.digest = hello->lost_edits_digest;
+	admitted_read_hello(peer, hello);
 	host_fields_read(peer, hello);
 	peer->is_known = true;
 	peer->is_doubted = peer->is_copy = false;
@@ -482,6 +485,7 @@ void peer_end(struct engine_peer *peer)
 	vector_fini(&peer->greeting.vector);
 	buffer_fini(&peer->local_rules.text);
 	buffer_fini(&peer->lost_edits.received);
+	buffer_fini(&peer->admitted.received);
 	free(peer);
 }
 

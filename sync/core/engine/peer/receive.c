@@ -156,6 +156,9 @@ void receive_message(struct engine_peer *peer, struct inbound *inbound)
 	case MESSAGE_LOST_EDITS:
 		lost_edit_sync_receive(peer, message->as.lost_edits);
 		break;
+	case MESSAGE_ADMITTED:
+		admitted_receive(peer, message->as.admitted);
+		break;
 	case MESSAGE_KINDS:
 		break;
 	}

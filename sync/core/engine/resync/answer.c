@@ -201,6 +201,8 @@ static enum err make_page(struct engine_peer *peer, const struct session_fetch *
 			break;
 	}
 	if (!e)
+		e = admitted_mark(engine, page->entries, page->entry_count);
+	if (!e)
 		e = unseen_index_fill(&answering->unseen, page->entries, page->entry_count, arena);
 	return e;
 }

@@ -5,6 +5,7 @@
 #include "shim/base/slice.h"
 #include "sync/core/engine/gate/gate.h"
 #include "sync/core/engine/gate/held_index.h"
+#include "sync/core/engine/trial/spent_budget.h"
 #include "sync/core/engine/window/parts.h"
 #include "sync/core/ledger/mismatch_record.h"
 #include "sync/core/merge/choice.h"
@@ -31,6 +32,8 @@ enum reveal_rank reveal_rank_of(const struct engine *engine, struct bytes key, b
 		return deletes ? RANK_CONTAINER_DELETION : RANK_CONTAINER;
 	if (deletes)
 		return RANK_DELETION;
+	if (trials_apply(engine) && slice_is(parts.resource, BUDGETS))
+		return RANK_PROTECTION; /* It can hold the deletion of a Pod. */
 	return parts.namespace.size ? RANK_OTHER : RANK_CLUSTER_SCOPED;
 }
 

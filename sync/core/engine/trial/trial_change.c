@@ -167,5 +167,5 @@ bool trial_change_adds_debugger(const struct trial_change *change)
 bool trial_change_ends_pod(const struct trial_change *change)
 {
 	return trial_change_is_of_pod(change) && change->is_update &&
-	       is_terminating(change->wanted) && !is_terminating(change->live);
+	       (change->removes || is_terminating(change->wanted)) && !is_terminating(change->live);
 }

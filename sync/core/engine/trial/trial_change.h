@@ -15,6 +15,7 @@ struct trial_change {
 	json_t *namespace; /* or NULL */
 	bool is_update;	   /* Otherwise the change creates the object. */
 	bool replaces;	   /* It creates the object in the place of one with another UID. */
+	bool removes;	   /* It evicts a Pod with no grace period.  Both objects are that Pod. */
 };
 
 /* Whether a change to the key is never tried. */

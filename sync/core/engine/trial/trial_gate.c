@@ -4,6 +4,7 @@
 #include "sync/core/engine/gate/dependent.h"
 #include "sync/core/engine/gate/ignore.h"
 #include "sync/core/engine/recovery/recovery.h"
+#include "sync/core/engine/trial/spent_budget.h"
 #include "sync/core/engine/trial/trial_change.h"
 #include "sync/core/object/object_json.h"
 
@@ -19,11 +20,14 @@ struct trial_circumstances {
 	bool may_bring_webhooks;
 	/* So may labels that bring its namespace into the scope of a webhook. */
 	bool may_bring_labels;
+	/* Of an object that the site lacks; see find_admission(). */
+	enum entry_admission admission;
 };
 
 struct state_authors {
 	bool has_site;	   /* Part of the state was not written in the cloud. */
 	bool has_eviction; /* The cloud's version of a Pod's status shows an eviction. */
+	bool has_cloud_spec;
 };
 
 static void note_authors(const struct scope *scope, const struct cell *cell,
@@ -34,6 +38,8 @@ static void note_authors(const struct scope *scope, const struct cell *cell,
 
 		if (!ignore_is_cloud(scope, &sibling->dot.actor.site))
 			authors->has_site = true;
+		else if (slice_is(cell->id.field, "spec"))
+			authors->has_cloud_spec = true;
 		else if (slice_is(cell->id.field, "status") && sibling->value.size)
 			authors->has_eviction |=
 				memmem(sibling->value.data, sibling->value.size, EVICTION_REASON,
@@ -87,8 +93,32 @@ static enum err is_stranded(const struct reading *reading, const struct trial_ch
 	return e;
 }
 
-/* A new Pod acts at once, so it waits for the webhooks that arrive with it.  Other kinds must not,
+static bool is_in_doubt(enum entry_admission admission)
+{
+	return admission > ADMISSION_PASSED;
+}
+
+/* The webhooks of a returning object may not be effective yet, so the trial finds its coverage.  A
+ * new Pod acts at once, so it waits for the webhooks that arrive with it.  Other kinds must not,
  * because those webhooks may need them in order to start. */
+static const char *find_reason(const struct webhooks *webhooks, const struct trial_change *change,
+			       struct trial_circumstances circumstances,
+			       struct state_authors authors)
+{
+	if (is_in_doubt(circumstances.admission))
+		return circumstances.admission == ADMISSION_DENIED ? TRIAL_MARK TRIAL_RETURNS_DENIED
+								   : TRIAL_MARK TRIAL_RETURNS;
+	if (circumstances.may_return)
+		return trial_change_adds_debugger(change) ? TRIAL_MARK TRIAL_UNTRIED : "";
+	if (circumstances.is_late && authors.has_eviction && trial_change_ends_pod(change))
+		return TRIAL_EVICTION_MARK TRIAL_UNTRIED;
+	if (trial_change_coverage(change, webhooks) || trial_change_adds_debugger(change) ||
+	    (circumstances.may_bring_webhooks && trial_change_is_of_pod(change) &&
+	     !change->is_update))
+		return TRIAL_MARK TRIAL_UNTRIED;
+	return "";
+}
+
 static enum err check_object(const struct webhooks *webhooks, const struct reading *reading,
 			     const struct apply_row *row, struct trial_circumstances circumstances,
 			     struct bytes *ret_why)
@@ -101,7 +131,10 @@ static enum err check_object(const struct webhooks *webhooks, const struct readi
 	bool is_exempt;
 	enum err e;
 
-	if (circumstances.may_return && !row->live && authors.has_site)
+	circumstances.may_return &=
+		!row->live && authors.has_site && !is_in_doubt(circumstances.admission);
+	if (circumstances.may_return &&
+	    !(authors.has_cloud_spec && trial_change_is_of_pod(&change)))
 		return ERR_OK;
 	arena_init(&arena, KEY_ARENA_BYTES);
 	e = circumstances.may_bring_labels
@@ -110,52 +143,61 @@ static enum err check_object(const struct webhooks *webhooks, const struct readi
 	is_exempt = e || !trial_change_open(&change, values, namespace);
 	if (!is_exempt)
 		e = is_stranded(reading, &change, &arena, &is_exempt);
-	if (!e && !is_exempt) {
-		if (circumstances.is_late && authors.has_eviction && trial_change_ends_pod(&change))
-			*ret_why = BYTES_LITERAL(TRIAL_EVICTION_MARK TRIAL_UNTRIED);
-		else if (trial_change_coverage(&change, webhooks) ||
-			 trial_change_adds_debugger(&change) ||
-			 (circumstances.may_bring_webhooks && trial_change_is_of_pod(&change) &&
-			  !change.is_update))
-			*ret_why = BYTES_LITERAL(TRIAL_MARK TRIAL_UNTRIED);
-	}
+	if (!e && !is_exempt)
+		*ret_why = bytes_of_string(find_reason(webhooks, &change, circumstances, authors));
 	trial_change_close(&change);
 	arena_fini(&arena);
 	return e;
 }
 
-/* A new webhook must not overtake the untried objects that it needs, because it may block them. */
-static bool would_overtake(const struct trials *trials, const struct rules_key *key,
-			   const struct apply_row *row)
+/* A new webhook must not overtake the untried objects that it needs, because it may block them.
+ * A full resync merges those objects after it.  A webhook that the site has had does not wait. */
+static const char *find_webhook_reason(const struct trials *trials, enum entry_admission admission)
 {
-	return atomic_load(&trials->has_untried) && !row->live &&
-	       (slice_is(key->resource, VALIDATING_WEBHOOKS) ||
-		slice_is(key->resource, MUTATING_WEBHOOKS));
+	if (admission == ADMISSION_NEW)
+		return TRIAL_MARK TRIAL_RETURNS;
+	return !admission && atomic_load(&trials->has_untried) ? TRIAL_MARK TRIAL_UNTRIED : "";
+}
+
+static bool may_need_trial(const struct webhooks *webhooks, const struct reading *reading,
+			   const struct rules_key *key, enum entry_admission admission)
+{
+	if (slice_is(key->resource, "pods"))
+		return true;
+	if ((!is_in_doubt(admission) && !json_array_size(webhooks->validating.webhooks)) ||
+	    trial_is_exempt(key) ||
+	    ignore_is_transient(rules_find(reading->stamper->scope->view.rules, reading->key)))
+		return false;
+	return is_in_doubt(admission) ||
+	       webhooks_covering(webhooks,
+				 &(struct webhook_subject){.resource = api_resource_of(key)});
 }
 
 static enum err check(struct engine *engine, const struct reading *reading,
 		      const struct apply_row *row, struct trial_circumstances circumstances,
 		      struct bytes *ret_why)
 {
-	const struct scope *scope = reading->stamper->scope;
 	struct trials *trials = &engine->trials;
 	struct rules_key key;
+	bool is_eviction = false;
 	enum err e = ERR_OK;
 
-	if (!trials_apply(engine) || !reading->visible->present ||
+	if (!trials_apply(engine) || circumstances.admission == ADMISSION_PASSED ||
 	    shown_equal(visible_shown(reading->visible), key_shown(row)))
 		return ERR_OK;
-	key = scope_key(scope, reading->key);
+	key = scope_key(reading->stamper->scope, reading->key);
 	circumstances.may_bring_webhooks |= atomic_load(&trials->has_untried);
 	circumstances.may_bring_labels |= atomic_load(&trials->has_untried);
-	if (would_overtake(trials, &key, row))
-		*ret_why = BYTES_LITERAL(TRIAL_MARK TRIAL_UNTRIED);
-	else if (slice_is(key.resource, "pods") ||
-		 (json_array_size(trials->webhooks.validating.webhooks) && !trial_is_exempt(&key) &&
-		  !ignore_is_transient(rules_find(scope->view.rules, reading->key)) &&
-		  webhooks_covering(&trials->webhooks,
-				    &(struct webhook_subject){.resource = api_resource_of(&key)})))
+	if (!reading->visible->present) {
+		if (circumstances.is_late && slice_is(key.resource, "pods"))
+			e = spent_budget_find(reading->stamper, reading->apply, &key, &is_eviction);
+		if (is_eviction)
+			*ret_why = BYTES_LITERAL(TRIAL_EVICTION_MARK TRIAL_UNTRIED);
+	} else if (!row->live && webhooks_are_in(key.resource)) {
+		*ret_why = bytes_of_string(find_webhook_reason(trials, circumstances.admission));
+	} else if (may_need_trial(&trials->webhooks, reading, &key, circumstances.admission)) {
 		e = check_object(&trials->webhooks, reading, row, circumstances, ret_why);
+	}
 	if (ret_why->size)
 		atomic_store(&trials->has_untried, true);
 	return e;
@@ -172,6 +214,33 @@ static bool is_hubs_change(const struct merge *merge, const struct passing *pass
 		!recovery_is_due(merge->engine, merge->group));
 }
 
+/* Kubernetes would create such an object again, with another UID, before it can be tried. */
+static bool is_created_at_start(const struct rules_key *key)
+{
+	return slice_is(key->resource, "minions") ||
+	       (slice_is(key->resource, "namespaces") &&
+		(slice_is(key->name, "default") || slice_is(key->name, "kube-system") ||
+		 slice_is(key->name, "kube-public") || slice_is(key->name, "kube-node-lease")));
+}
+
+/* The hub's word counts only for an object that the site lacks.  After a repair, the site still has
+ * the dependents of that object, which Kubernetes would delete if their owner stayed away. */
+static enum entry_admission find_admission(const struct merge *merge, const struct passing *passing,
+					   const struct held_record *former)
+{
+	const enum entry_admission admission = passing->entry->admission;
+	struct rules_key key;
+
+	if (passing->row->live || recovery_is_due(merge->engine, merge->group))
+		return ADMISSION_NOT_REPORTED;
+	if (former->why.size)
+		return trial_is_return(former->why) ? ADMISSION_CHANGED : ADMISSION_NOT_REPORTED;
+	if (!is_in_doubt(admission))
+		return admission;
+	key = scope_key(merge->engine->stamper->scope, passing->entry->key);
+	return is_created_at_start(&key) ? ADMISSION_PASSED : admission;
+}
+
 /* Any entry can make a held change effective, but a dependent change has had its trial. */
 enum err trial_check_merged(struct merge *merge, const struct passing *passing,
 			    const struct held_record *former, bool is_backlog,
@@ -182,13 +251,20 @@ enum err trial_check_merged(struct merge *merge, const struct passing *passing,
 					passing->merged, passing->visible};
 	const bool was_held = former->why.size;
 	const struct trial_circumstances circumstances = {
-		.is_late = was_held || is_backlog,
+		/* A forced deletion on a connection overrules a pending eviction. */
+		.is_late = is_backlog || (was_held && passing->visible->present),
 		.may_return =
 			!was_held && (merge->session || recovery_is_due(engine, merge->group)),
 		.may_bring_webhooks = merge->session || merge->gating->has_webhooks,
 		.may_bring_labels = merge->session || merge->gating->has_namespaces,
+		.admission = find_admission(merge, passing, former),
 	};
 
+	/* An entry that repeats a held state changes nothing, although the evidence may be gone. */
+	if (trial_is_reason(former->why) && state_equal(passing->old, passing->merged)) {
+		*ret_why = former->why;
+		return ERR_OK;
+	}
 	if (!is_hubs_change(merge, passing) && (!was_held || dependent_is_held(former)))
 		return ERR_OK;
 	return check(engine, &reading, passing->row, circumstances, ret_why);

@@ -16,6 +16,14 @@
 #define TRIAL_MARK "admission: "
 #define TRIAL_EVICTION_MARK "eviction: "
 #define TRIAL_UNTRIED "not tried yet"
+/* The next four are for an object that returns to a replaced or restored site (admitted.h).  It is
+ * untried with the first two reasons, and pending with the others. */
+#define TRIAL_RETURNS "not tried yet, and needs a credential"
+#define TRIAL_RETURNS_DENIED "not tried yet, but denied earlier"
+#define TRIAL_AWAITS_API "kedge tries the change when the site's control plane runs. "
+#define TRIAL_DENIED_EARLIER                                                                       \
+	"a webhook had denied the change before the site was replaced or restored. Correct the "  \
+	"object at the hub"
 #define TRIAL_NO_CREDENTIAL "the Pod needs approval, because kedge cannot try it. "
 /* An API server begins a webhook's denial like this.  The webhook chooses all the rest. */
 #define TRIAL_DENIAL "admission webhook \""
@@ -38,7 +46,21 @@ static inline bool trial_is_eviction(struct bytes why)
 
 static inline bool trial_is_untried(struct bytes why)
 {
-	return trial_skip_mark(&why) && slice_is(why, TRIAL_UNTRIED);
+	return trial_skip_mark(&why) && slice_skip(&why, TRIAL_UNTRIED);
+}
+
+static inline bool trial_was_denied_earlier(struct bytes why)
+{
+	return trial_skip_mark(&why) &&
+	       (slice_is(why, TRIAL_RETURNS_DENIED) || slice_is(why, TRIAL_DENIED_EARLIER));
+}
+
+/* Whether the object returns, so that its change does not pass while there is no credential. */
+static inline bool trial_is_return(struct bytes why)
+{
+	return trial_was_denied_earlier(why) ||
+	       (trial_skip_mark(&why) &&
+		(slice_is(why, TRIAL_RETURNS) || slice_skip(&why, TRIAL_AWAITS_API)));
 }
 
 /* Returns the name of the webhook that has denied the change, which is empty if none has. */

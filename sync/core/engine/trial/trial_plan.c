@@ -2,6 +2,7 @@
 /* trial_plan.c - decides from the store what the trial of a held change needs. */
 #include "sync/core/engine/gate/gate.h"
 #include "sync/core/engine/gate/held_index.h"
+#include "sync/core/engine/trial/spent_budget.h"
 #include "sync/core/engine/trial/trial.h"
 #include "sync/core/engine/trial/trial_hold.h"
 #include "sync/core/object/document.h"
@@ -71,6 +72,9 @@ static enum err begin(struct trial_planning *planning, struct bytes key)
 	if (e)
 		return e;
 	planning->revision = row.visible_revision;
+	planning->change.removes = !values[1].present && trial_is_eviction(planning->held.why);
+	if (planning->change.removes)
+		values[1] = values[0];
 	planning->is_open = trial_change_open(&planning->change, values, namespace);
 	return ERR_OK;
 }
@@ -104,7 +108,7 @@ static enum err has_budget(struct trial_planning *planning, bool *ret_has)
 {
 	struct bytes prefix;
 	int64_t count = 0;
-	enum err e = find_neighbor(planning, "poddisruptionbudgets/", "", &prefix);
+	enum err e = find_neighbor(planning, BUDGETS "/", "", &prefix);
 
 	if (!e)
 		e = gate_count_folder(planning->engine, prefix, &planning->scratch, &count);
@@ -120,17 +124,22 @@ static bool may_debug(const struct trial_planning *planning)
 	       host->allows_debugging(host->context, planning->change.key.namespace);
 }
 
-/* A change that has failed a trial does not pass just because the credential is gone. */
+/* A change that has failed a trial does not pass just because the credential is gone.  Nor does one
+ * that returns to a new machine, which gets its credential only after the first resync. */
 static enum err plan_without_api(const struct trial_planning *planning, enum api_state state,
 				 const char *cause, struct arena *arena, struct trial *trial)
 {
-	const struct bytes parts[] = {BYTES_LITERAL(TRIAL_NO_CREDENTIAL), bytes_of_string(cause)};
+	const bool returns = trial_is_return(planning->held.why);
+	const struct bytes parts[] = {
+		bytes_of_string(returns ? TRIAL_AWAITS_API : TRIAL_NO_CREDENTIAL),
+		bytes_of_string(cause)};
 
 	trial->verdict = TRIAL_NOTHING;
 	if (state == API_EXPECTED || (!trial_is_untried(planning->held.why) &&
 				      trial_is_overruled_by_approval(planning->held.why)))
 		return ERR_OK;
-	trial->verdict = trial_change_is_of_pod(&planning->change) ? TRIAL_FAILED : TRIAL_PASSED;
+	trial->verdict =
+		returns || trial_change_is_of_pod(&planning->change) ? TRIAL_FAILED : TRIAL_PASSED;
 	return slice_join(arena, parts, 2, &trial->why) ? ERR_OK : fault(ERR_NOMEM, "a reason");
 }
 
@@ -167,9 +176,11 @@ static enum err plan_change(struct trial_planning *planning, struct arena *arena
 		return e;
 	}
 	/* The next restart of such a webhook would let everything pass that it has ever denied. */
-	if (webhooks_fails_open(&planning->engine->trials.webhooks, trial->coverage,
-				trial_denier(planning->held.why))) {
-		trial->verdict = TRIAL_NOTHING;
+	if (webhooks_denier_fails_open(&planning->engine->trials.webhooks, trial->coverage,
+				       planning->held.why)) {
+		trial->verdict =
+			trial_is_untried(planning->held.why) ? TRIAL_REFUSED : TRIAL_NOTHING;
+		trial->why = BYTES_LITERAL(TRIAL_DENIED_EARLIER);
 		return e;
 	}
 	if (e || trial->is_eviction || trial->coverage)

@@ -86,6 +86,8 @@ static bool add_creation(struct request_builder *builder, const struct trial_cha
 		drop_taken_ports(change);
 	if (slice_is(change->key.resource, "jobs"))
 		drop_generated_selector(change->wanted);
+	if (trial_change_is_of_pod(change)) /* No Pod can be created with them. */
+		json_object_del(json_object_get(change->wanted, "spec"), "ephemeralContainers");
 	if (!add(builder, "POST", builder->address.collection, DRY_RUN, change->wanted))
 		return false;
 	if (!change->replaces || !trial_change_is_of_pod(change))
@@ -223,11 +225,11 @@ bool trial_requests_evict(const struct trial_change *change, struct arena *arena
 	struct request_builder builder = {.arena = arena, .requests = ret_requests};
 	const json_t *pod = change->wanted;
 	json_t *eviction = json_pack(
-		"{ss ss s{ss ss} s{sO* s{ss}}}", "apiVersion", "policy/v1", "kind", "Eviction",
+		"{ss ss s{ss ss} s{sI s{ss}}}", "apiVersion", "policy/v1", "kind", "Eviction",
 		"metadata", "namespace", object_json_text(pod, "metadata.namespace"), "name",
 		object_json_text(pod, "metadata.name"), "deleteOptions", "gracePeriodSeconds",
-		object_json_at(pod, "metadata.deletionGracePeriodSeconds"), "preconditions", "uid",
-		object_json_text(pod, "metadata.uid"));
+		(json_int_t)object_json_integer(pod, "metadata.deletionGracePeriodSeconds"),
+		"preconditions", "uid", object_json_text(pod, "metadata.uid"));
 	bool ok = eviction && find_address(&builder, change) &&
 		  (!builder.address.object.size ||
 		   add(&builder, "POST", builder.address.object, "/eviction", eviction));

@@ -26,7 +26,7 @@
 		      "webhooks answer slowly")
 
 /* Each rank has batches of its own.  Pods thus meet the webhooks that were held with them. */
-enum trial_rank { TRIAL_RANK_CONTAINER, TRIAL_RANK_OTHER, TRIAL_RANK_POD };
+enum trial_rank { TRIAL_RANK_CONTAINER, TRIAL_RANK_OTHER, TRIAL_RANK_WEBHOOK, TRIAL_RANK_POD };
 
 struct trial_item {
 	struct bytes key;
@@ -67,13 +67,15 @@ struct queue_filling {
 	bool lacks_memory;
 };
 
-static enum trial_rank rank_of(const struct scope *scope, struct bytes key)
+static enum trial_rank rank_of(const struct scope *scope, struct bytes key, struct bytes why)
 {
 	const struct bytes resource = scope_key(scope, key).resource;
 
 	if (slice_is(resource, "namespaces") ||
 	    slice_is(resource, "apiextensions.k8s.io/customresourcedefinitions"))
 		return TRIAL_RANK_CONTAINER;
+	if (webhooks_are_in(resource) && trial_is_return(why)) /* It has no order of arrival. */
+		return TRIAL_RANK_WEBHOOK;
 	return slice_is(resource, "pods") ? TRIAL_RANK_POD : TRIAL_RANK_OTHER;
 }
 
@@ -92,7 +94,7 @@ static bool add_item(void *context, struct bytes key, struct bytes record)
 				!arena_copy(&queue->arena, key, &key);
 	if (!filling->lacks_memory)
 		queue->items[queue->count++] = (struct trial_item){
-			key, held.revision, .rank = rank_of(filling->scope, key)};
+			key, held.revision, .rank = rank_of(filling->scope, key, held.why)};
 	return !filling->lacks_memory;
 }
 

@@ -13,6 +13,7 @@
 #ifndef SYNC_CORE_ENGINE_TRIAL_TRIALS_H
 #define SYNC_CORE_ENGINE_TRIAL_TRIALS_H
 
+#include "sync/core/engine/trial/admitted.h"
 #include "sync/core/engine/trial/webhooks.h"
 
 #include <stdatomic.h>

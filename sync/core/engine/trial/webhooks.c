@@ -4,6 +4,7 @@
 #include "shim/base/slice.h"
 #include "sync/core/engine/gate/survey.h"
 #include "sync/core/engine/internal.h"
+#include "sync/core/engine/trial/trial_hold.h"
 #include "sync/core/object/label_selector.h"
 #include "sync/core/object/object_json.h"
 
@@ -186,12 +187,17 @@ uint64_t webhooks_covering(const struct webhooks *webhooks, const struct webhook
 	return covering;
 }
 
-bool webhooks_fails_open(const struct webhooks *webhooks, uint64_t covering, struct bytes name)
+bool webhooks_denier_fails_open(const struct webhooks *webhooks, uint64_t covering,
+				struct bytes why)
 {
+	const struct bytes name = trial_denier(why);
+	const bool is_any = trial_was_denied_earlier(why);
+
 	for (size_t i = 0; i < json_array_size(webhooks->validating.webhooks); i++) {
 		const json_t *webhook = json_array_get(webhooks->validating.webhooks, i);
 
-		if ((covering >> i % 64 & 1) && slice_is(name, object_json_text(webhook, "name")) &&
+		if ((covering >> i % 64 & 1) &&
+		    (is_any || slice_is(name, object_json_text(webhook, "name"))) &&
 		    object_json_is(webhook, "failurePolicy", "Ignore"))
 			return true;
 	}

@@ -10,6 +10,7 @@
 #define SYNC_CORE_ENGINE_TRIAL_WEBHOOKS_H
 
 #include "shim/base/err.h"
+#include "shim/base/slice.h"
 #include "sync/core/rules/api_address.h"
 
 #include <jansson.h>
@@ -36,6 +37,11 @@ struct webhook_subject {
 	const json_t *namespace;  /* the Namespace whose labels count; NULL matches any selector */
 };
 
+static inline bool webhooks_are_in(struct bytes resource)
+{
+	return slice_is(resource, VALIDATING_WEBHOOKS) || slice_is(resource, MUTATING_WEBHOOKS);
+}
+
 /* Decodes the configurations again if one has changed. */
 enum err webhooks_load(struct engine *engine, struct webhooks *webhooks);
 /* Returns a number that changes with the webhooks, the namespaces and the definitions. */
@@ -45,8 +51,10 @@ void webhooks_fini(struct webhooks *webhooks);
 
 /* Returns a bit for each validating webhook that covers the subject.  Webhooks can share a bit. */
 uint64_t webhooks_covering(const struct webhooks *webhooks, const struct webhook_subject *subject);
-/* Whether a webhook with this name has a bit in `covering`, and the failure policy Ignore. */
-bool webhooks_fails_open(const struct webhooks *webhooks, uint64_t covering, struct bytes name);
+/* Whether a webhook with a bit in `covering` has the failure policy Ignore, and may be the one whose
+ * denial is this reason of a hold. */
+bool webhooks_denier_fails_open(const struct webhooks *webhooks, uint64_t covering,
+				struct bytes why);
 /* Returns clientConfig.service of the webhook with this name, or NULL. */
 const json_t *webhooks_find_service(const struct webhooks *webhooks, struct bytes name);
 

@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_inspect_replacement.c - a machine that replaces a site tries what the site had not admitted. */
+#include "tests/unit/inspect/policy_server.h"
+
+#define IGNORE ",'failurePolicy':'Ignore'"
+
+static void destroy_machine(void)
+{
+	part();
+	inspect_free(inspects[BERLIN]);
+	rig_stop(site);
+	rig_remove_folder(site->dir);
+	site->watermark_bytes = 0;
+}
+
+static void lose_machine(void)
+{
+	serve();
+	destroy_machine();
+}
+
+/* The new machine has no control plane yet. */
+static void replace_machine(void)
+{
+	site->config.reveal_keys = transfer == BY_MANY_COMMITS;
+	api.state = API_ABSENT;
+	api.is_called = false;
+	policy.requests = 0;
+	rig_start(site);
+	begin_inspect(BERLIN);
+	reconnect();
+	sweep();
+}
+
+static void start_control_plane(void)
+{
+	api.state = API_READY;
+	sweep();
+	sweep();
+}
+
+static void start_site(const char *more)
+{
+	start_policy(NULL);
+	put_map(hub, MAPS "old", "", "bad");
+	serve();
+	put_webhook(hub, POLICY, "'configmaps','namespaces','nodes'", more);
+	serve();
+}
+
+static void test_only_what_was_admitted_returns_without_a_trial(void **state)
+{
+	(void)state;
+	for (int commits = BY_ONE_COMMIT; commits <= BY_MANY_COMMITS; commits++) {
+		start_site("");
+		put_map(site, MAPS "own", "", "bad");
+		put_map(site, MAPS "edited", "", "good");
+		put_map(site, MAPS "edited-later", "", "good");
+		put_map(hub, MAPS "denied", "", "bad");
+		serve();
+		put_map(hub, MAPS "edited", "", "bad");
+		lose_machine();
+		put_map(hub, MAPS "edited-later", "", "bad");
+		put_map(hub, MAPS "later", "", "bad");
+		put_map(hub, MAP, "", "good");
+		put(SECRET, "");
+		transfer = commits;
+		replace_machine();
+		assert_non_null(rig_get(site, MAPS "old"));
+		assert_non_null(rig_get(site, MAPS "own"));
+		assert_non_null(rig_get(site, SECRET));
+		expect_reason("when the site's control plane runs");
+		put_map(hub, MAPS "later", LABEL, "bad");
+		serve();
+		part();
+		restart_site();
+		reconnect();
+		expect_held(5);
+		start_control_plane();
+		assert_non_null(rig_get(site, MAP));
+		expect_reason("no bad things");
+		expect_held(4);
+		end();
+	}
+}
+
+static void test_a_second_replacement_knows_as_much_as_the_first(void **state)
+{
+	(void)state;
+	start_site("");
+	put_map(hub, MAP, "", "bad");
+	for (int i = 0; i < 2; i++) {
+		lose_machine();
+		replace_machine();
+		assert_non_null(rig_get(site, MAPS "old"));
+		expect_held(1);
+	}
+	end();
+}
+
+static void test_an_interrupted_replacement_keeps_the_report(void **state)
+{
+	(void)state;
+	for (unsigned steps = 1; steps < 40; steps += 2) {
+		start_site("");
+		put_map(hub, MAP, "", "bad");
+		lose_machine();
+		rig_start(site);
+		begin_inspect(BERLIN);
+		rig.link_count = 0;
+		rig_connect(&rig, HUB, BERLIN);
+		for (unsigned i = 0; i < steps; i++) {
+			rig_step(&rig);
+			engine_tick(site->engine);
+			engine_tick(hub->engine);
+		}
+		destroy_machine();
+		replace_machine();
+		assert_null(rig_get(site, MAP));
+		end();
+	}
+}
+
+static void test_a_denial_stays_while_its_webhook_may_be_skipped(void **state)
+{
+	(void)state;
+	start_site(IGNORE);
+	put_map(hub, MAP, "", "bad");
+	for (int i = 0; i < 2; i++) {
+		lose_machine();
+		put_map(hub, numbered(MAPS, (unsigned)i), "", "good");
+		replace_machine();
+		policy = (struct policy_server){.status = 201, .message = "skipped"};
+		start_control_plane();
+		assert_non_null(rig_get(site, numbered(MAPS, (unsigned)i)));
+		assert_null(rig_get(site, MAP));
+		expect_reason("had denied the change before the site was replaced");
+	}
+	put_map(hub, MAP, "", "good");
+	conclude();
+}
+
+static void test_a_webhook_that_the_site_has_created_counts(void **state)
+{
+	(void)state;
+	start_policy(NULL);
+	put_webhook(site, POLICY, "'configmaps'", "");
+	lose_machine();
+	put_map(hub, MAP, "", "bad");
+	replace_machine();
+	assert_null(rig_get(site, MAP));
+	end();
+}
+
+static void test_a_changed_webhook_judges_and_a_new_one_waits(void **state)
+{
+	(void)state;
+	start_site("");
+	lose_machine();
+	put("/registry/namespaces/other", "");
+	put_webhook(hub, POLICY, "'configmaps'", "");
+	put_webhook(hub, POLICY "-chart", "'*'", "");
+	put_map(hub, MAP, "", "bad");
+	put(SECRET, "");
+	replace_machine();
+	assert_non_null(rig_get(site, SECRET));
+	assert_non_null(rig_get(site, POLICY "-chart"));
+	assert_null(rig_get(site, MAP));
+	end();
+}
+
+static void test_dependents_wait_for_their_owner_and_nodes_do_not_wait(void **state)
+{
+	(void)state;
+	start_site("");
+	put_map(site, MAP, "", "good");
+	put_at(site, SECRET, "Secret", ",\"ownerReferences\":[{\"name\":\"map\",\"uid\":\"1\"}]",
+	       "");
+	put_at(site, NODES "0", "Node", "", "");
+	lose_machine();
+	put_map(hub, MAP, LABEL, "good");
+	put_at(hub, NODES "0", "Node", LABEL, "");
+	replace_machine();
+	assert_non_null(rig_get(site, NODES "0"));
+	assert_null(rig_get(site, SECRET));
+	start_control_plane();
+	conclude();
+}
+
+static void test_a_site_that_tries_nothing_is_replaced_without_trials(void **state)
+{
+	(void)state;
+	start_site("");
+	api.state = API_ABSENT;
+	put_map(site, MAPS "own", "", "good");
+	lose_machine();
+	put_map(hub, MAP, "", "bad");
+	replace_machine();
+	conclude();
+}
+
+static void test_a_debugger_does_not_return_with_its_pod(void **state)
+{
+	(void)state;
+	start_policy(NULL);
+	put_pod(site, "1", "", CONTAINER, "");
+	lose_machine();
+	put_pod(hub, "1", "", DEBUGGER, "");
+	replace_machine();
+	assert_null(rig_get(site, POD));
+	put_webhook(site, POLICY, "'pods'", "");
+	policy.allows_debugging = true;
+	start_control_plane();
+	assert_int_equal(policy.requests, 1);
+	assert_null(strstr(api.body, "ephemeralContainers"));
+	conclude();
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_only_what_was_admitted_returns_without_a_trial),
+		cmocka_unit_test(test_a_second_replacement_knows_as_much_as_the_first),
+		cmocka_unit_test(test_an_interrupted_replacement_keeps_the_report),
+		cmocka_unit_test(test_a_denial_stays_while_its_webhook_may_be_skipped),
+		cmocka_unit_test(test_a_webhook_that_the_site_has_created_counts),
+		cmocka_unit_test(test_a_changed_webhook_judges_and_a_new_one_waits),
+		cmocka_unit_test(test_dependents_wait_for_their_owner_and_nodes_do_not_wait),
+		cmocka_unit_test(test_a_site_that_tries_nothing_is_replaced_without_trials),
+		cmocka_unit_test(test_a_debugger_does_not_return_with_its_pod),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
