@@ -59,6 +59,17 @@ static void print_names(FILE *to, const char *title, const struct enrol_batch *b
 	fputs(shown < count ? ", ...\n" : "\n", to);
 }
 
+static void print_columns(const char *title, const json_t *names, const char *note)
+{
+	if (!json_array_size(names))
+		return;
+	fputs(title, stderr);
+	for (size_t i = 0; i < json_array_size(names); i++)
+		fprintf(stderr, "%s %s", i ? "," : ":",
+			json_string_value(json_array_get(names, i)));
+	fprintf(stderr, "\n%s\n", note);
+}
+
 static int print_token(const struct invocation *call, const struct enrol_invitation *invitation,
 		       struct bytes token, const char *valid)
 {
@@ -83,18 +94,10 @@ static int print_token(const struct invocation *call, const struct enrol_invitat
 	print_names(stderr, "Their earlier token no longer works", batch, BATCH_REISSUED);
 	print_names(stderr, "Skipped, because they have joined or have their own token", batch,
 		    BATCH_SKIPPED);
-	for (size_t i = 0, count = json_array_size(batch->label_keys); i < count; i++)
-		fprintf(stderr, "%s%s%s", i ? ", " : "Labels: ",
-			json_string_value(json_array_get(batch->label_keys, i)),
-			i + 1 < count ? ""
-				      : "\nA machine that joins receives the Placements that "
-					"select its labels.\n");
-	for (size_t i = 0, count = json_array_size(batch->secret_columns); i < count; i++)
-		fprintf(stderr, "%s%s%s", i ? ", " : "Left out, because they look like secrets: ",
-			json_string_value(json_array_get(batch->secret_columns, i)),
-			i + 1 < count ? ""
-				      : "\nTo use one of them, list all the labels that you want "
-					"in --labels.\n");
+	print_columns("Labels", batch->label_keys,
+		      "A machine that joins receives the Placements that select its labels.");
+	print_columns("Left out, because they look like secrets", batch->secret_columns,
+		      "To use one of them, list all the labels that you want in --labels.");
 	fprintf(stderr,
 		"This token is valid for %s and works once for each name (--name-from %s).\n"
 		"Save it in the image as " SERVICE_TOKEN_FILE " with mode 0600, and run there:\n\n"
