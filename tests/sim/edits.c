@@ -243,7 +243,8 @@ static bool is_effective(const struct edit *edit, const struct thing *shown)
 	       (!edit->set.value && shown->uid != edit->set.uid);
 }
 
-/* The documented exception: a label that one side removes and the other side changes stays. */
+/* The documented exception: a label stays if one write removes it and a concurrent one changes it.
+ * After a restore, both can be writes of the same server. */
 static bool is_changed_label(const struct world *world, const struct edit *removal,
 			     const struct thing *shown)
 {
@@ -261,8 +262,7 @@ static bool is_changed_label(const struct world *world, const struct edit *remov
 		if (change->is_repeated && removal->is_atomic)
 			continue;
 		if (change->replaced_by > removal->write ||
-		    (write_of(world, change)->site != remover->site &&
-		     !known_has(&remover->context, change->write)))
+		    !known_has(&remover->context, change->write))
 			return true;
 	}
 	return false;
