@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* policy_server.h - lets the API server of api_server.h judge dry runs, as a policy webhook would. */
+/* policy_server.h - lets the API server of api_server.h judge dry runs, as a webhook would. */
 #ifndef TESTS_UNIT_INSPECT_POLICY_SERVER_H
 #define TESTS_UNIT_INSPECT_POLICY_SERVER_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_inspect_replacement.c - a machine that replaces a site tries what the site had not admitted. */
+/* test_inspect_replacement.c - a new machine tries what its site had not admitted. */
 #include "tests/unit/inspect/policy_server.h"
 
 #define IGNORE ",'failurePolicy':'Ignore'"

@@ -151,7 +151,9 @@ static enum err find_guarded(struct preparing *preparing, struct entry *entries,
 		if (rules_find(engine->config.ledger.rules, entries[i].key)->guarded)
 			e = look_at_guarded(preparing, &entries[i]);
 	qsort(gating->guarded, gating->guarded_count, sizeof(*gating->guarded), compare_guarded);
-	return e || !gating->guarded_count ? e : move_to_front(preparing, entries, count, is_guarded);
+	if (e || !gating->guarded_count)
+		return e;
+	return move_to_front(preparing, entries, count, is_guarded);
 }
 
 /* --- the bootstrap data of k3s ---------------------------------------------------------------- */

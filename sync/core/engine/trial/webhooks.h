@@ -51,8 +51,8 @@ void webhooks_fini(struct webhooks *webhooks);
 
 /* Returns a bit for each validating webhook that covers the subject.  Webhooks can share a bit. */
 uint64_t webhooks_covering(const struct webhooks *webhooks, const struct webhook_subject *subject);
-/* Whether a webhook with a bit in `covering` has the failure policy Ignore, and may be the one whose
- * denial is this reason of a hold. */
+/* Whether a webhook with a bit in `covering` has the failure policy Ignore, and may be the one
+ * whose denial is this reason of a hold. */
 bool webhooks_denier_fails_open(const struct webhooks *webhooks, uint64_t covering,
 				struct bytes why);
 /* Returns clientConfig.service of the webhook with this name, or NULL. */
