@@ -126,13 +126,16 @@ hub_flags=(--sync-rules "$work/rules.yaml")
 hub_start "${serving#hub}"
 check "pause files move into the etcd, unless superseded" soon is_stored '.paris > 0 and .berlin < 0 and .oslo > 0'
 check "different rule files are reported" soon answers $serving '."rules-differ"' status
-check "a partial list counts what is pending elsewhere" soon is_partial $serving '."other-hubs"[0].held == 1' pending list
+
+# The site reconnects when it has renewed its certificate, and may then choose either hub.
+counts_pending_elsewhere() { find_hubs && is_partial $other '."other-hubs"[0].held == 1' pending list; }
+check "a partial list counts what is pending elsewhere" soon counts_pending_elsewhere
 
 for i in 0 1 2; do end_process "$work/m$i.pid" KILL; done
-check "without the etcd, status is not complete" soon answers $other '.complete == false' status
-check "without the etcd, a list is not complete" is_partial $other true pending list --site berlin
-check "without the etcd, a pause fails" refuses $other 1 "" pause --site berlin
-check "without the etcd, a removal fails" fails output_of $other site remove oslo
-check "the failed pause is not in force" row $other berlin '.paused | not'
+check "without the etcd, status is not complete" soon answers $serving '.complete == false' status
+check "without the etcd, a list is not complete" is_partial $serving true pending list --site berlin
+check "without the etcd, a pause fails" refuses $serving 1 "" pause --site berlin
+check "without the etcd, a removal fails" fails output_of $serving site remove oslo
+check "the failed pause is not in force" row $serving berlin '.paused | not'
 
 finish
