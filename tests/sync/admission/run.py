@@ -281,6 +281,7 @@ def placement(case, webhook):
     expect_ready(case, "web", 2)
     fleet.expect(case.name, '"phase": "Complete"')
     other.twin.kubectl("delete deployment other")
+    other.site.delete(VALIDATING, other.name)
     require("no receipt was tried", not webhook.tried("kedge-system"))
 
 
