@@ -88,6 +88,19 @@ check "a change of a site gives no warning" omits warning output_of $other site 
 "${etcdctl[@]}" get /sites.hub/list --print-value-only >"$work/answer"
 check "the change is in the etcd when the command returns" grep changed "$work/answer"
 
+# One of the three members is the leader.
+epoch() { "${etcdctl[@]}" get /sites.hub/epoch --print-value-only; }
+before=$(epoch)
+for i in 0 1 2; do
+	end_process "$work/m$i.pid" KILL
+	soon cloud_put "failover-$i"
+	member_start "$i"
+	check "a write arrives after a failover" soon site_has "failover-$i"
+	soon "${etcdctl[@]}" endpoint health
+done
+check "a failover of etcd is no restore" [ "$(epoch)" = "${before:-no epoch}" ]
+soon is_settled
+
 # The hub that serves the site is frozen, so it cannot take part in the pause.
 signal STOP $serving
 check "the other hub pauses the site" ask $other pause --site berlin
