@@ -182,18 +182,34 @@ static void read_spec(struct lifecycle_reader *reader, struct bytes kind, struct
 		lifecycle->volume = find_text(reader, fields_of(reader, spec), "volumeName", 3);
 }
 
+/* See the token controller, and checkLeftoverEndpoints() of the endpoints controller. */
+static void read_principal(struct lifecycle_reader *reader, struct items metadata,
+			   struct lifecycle *object)
+{
+	if (slice_is(object->kind, "Secret"))
+		object->principal = (struct object_reference){
+			.kind = BYTES_LITERAL("ServiceAccount"),
+			.name = find_entry(reader, find(reader, metadata, "annotations", 12),
+					   "kubernetes.io/service-account.name")};
+	else if (slice_is(object->kind, "Endpoints"))
+		object->principal = (struct object_reference){.kind = BYTES_LITERAL("Service"),
+							      .name = object->name};
+}
+
 enum err lifecycle_read(struct bytes value, struct arena *arena, struct lifecycle *ret_lifecycle)
 {
 	struct lifecycle_reader reader = {.work.arena = arena};
 	struct lifecycle lifecycle = {0};
-	struct items fields;
+	struct items fields, metadata;
 	struct type type;
 
 	if (value.size && type_find(&reader.work, value, NULL, &type, &fields)) {
 		reader.format = format_of(type.known.format);
 		lifecycle.is_claim = slice_is(type.known.kind, "PersistentVolumeClaim");
-		read_metadata(&reader, fields_of(&reader, find(&reader, fields, "metadata", 1)),
-			      &lifecycle);
+		lifecycle.kind = type.known.kind;
+		metadata = fields_of(&reader, find(&reader, fields, "metadata", 1));
+		read_metadata(&reader, metadata, &lifecycle);
+		read_principal(&reader, metadata, &lifecycle);
 		read_spec(&reader, type.known.kind, fields, &lifecycle);
 	}
 	if (reader.work.no_memory)

@@ -22,6 +22,7 @@ struct object_reference {
 };
 
 struct lifecycle {
+	struct bytes kind;
 	struct bytes uid;
 	struct bytes namespace;
 	struct bytes name;
@@ -30,6 +31,8 @@ struct lifecycle {
 	size_t owner_count;
 	bool is_claim;	     /* The object is a PersistentVolumeClaim. */
 	struct bytes volume; /* the name of the claim's volume, if it has one */
+	/* Kubernetes deletes the object unless its namespace has one with this kind and name. */
+	struct object_reference principal;
 
 	/* These fields describe a PersistentVolume. */
 	struct object_reference claim;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/merge/effect.h"
 
+#include "shim/base/slice.h"
 #include "sync/core/reconcile/digest.h"
 
 #include <endian.h>
@@ -112,6 +113,18 @@ static uint64_t property_of_claim(const struct lifecycle *claim)
 	return digest((struct bytes[]){claim->namespace, BYTES_LITERAL("/"), stem}, 3);
 }
 
+static bool may_be_principal(const struct lifecycle *object)
+{
+	return slice_is(object->kind, "ServiceAccount") || slice_is(object->kind, "Service");
+}
+
+static uint64_t property_of_principal(struct bytes kind, struct bytes namespace, struct bytes name)
+{
+	const struct bytes slash = BYTES_LITERAL("/");
+
+	return digest((struct bytes[]){kind, slash, namespace, slash, name}, 5) | EFFECT_STRICT;
+}
+
 static enum err read_fields(struct shown shown, struct arena *arena, struct lifecycle *ret_fields)
 {
 	return lifecycle_read(shown.present ? shown.value : bytes_of(NULL, 0), arena, ret_fields);
@@ -133,6 +146,9 @@ static enum err read_version(struct shown shown, struct arena *arena,
 		add(properties, property(INTACT, fields->uid));
 	if (fields->is_claim)
 		add(properties, property_of_claim(fields));
+	if (may_be_principal(fields))
+		add(properties,
+		    property_of_principal(fields->kind, fields->namespace, fields->name));
 	if (fields->claim.uid.size)
 		add(properties, property(VOLUME_OF, fields->claim.uid));
 	if (fields->claim.uid.size && !fields->is_retained)
@@ -250,6 +266,11 @@ static void add_gains(const struct object_version *before, const struct object_v
 
 	if (is_created)
 		add(&change->provides, property(EXISTS, new->uid));
+	if (is_created && may_be_principal(new))
+		add(&change->provides, property_of_principal(new->kind, new->namespace, new->name));
+	if (is_created && new->principal.name.size)
+		add(&change->needs, property_of_principal(new->principal.kind, new->namespace,
+							  new->principal.name));
 	if (is_created && new->is_claim) {
 		add(&change->provides, property_of_claim(new));
 		add(&change->needs, property(VOLUME_OF, new->uid));

@@ -9,6 +9,8 @@
  *   a volume's loss of Retain       the claim's creation        the volume is reclaimed
  *   a claim's creation              its volume's claimRef       an empty volume is provisioned
  *   a change of a StatefulSet       the creation of its claims  empty claims are created
+ *   a new token Secret              its account's creation      the Secret is deleted
+ *   new Endpoints                   their Service's creation    they are deleted
  *   an owner's deletion             its dependents' protection  they are garbage collected
  *   a claim's deletion              Retain on its volume        the volume is reclaimed
  *   a dependent's deletion          its owner's deletion        an owner that stays loses it
