@@ -4,6 +4,7 @@
 #include "shim/base/grow.h"
 #include "shim/base/plural.h"
 #include "sync/core/engine/decision/site_holds.h"
+#include "sync/core/engine/trial/trial_hold.h"
 #include "sync/core/ledger/breaker.h"
 
 #include <inttypes.h>
@@ -63,6 +64,8 @@ static const char *remedy_of(struct reply *reply, const struct held_set *set,
 	if (!set->id && (set->reason == HELD_REASON_GUARD || set->reason == HELD_REASON_BREAKER))
 		return AT_SITE ". Only the site can decide, because a gate, a write restriction or "
 			       "a limit that is set there applies too";
+	if (!set->id && trial_denier(set->why).size)
+		return "Correct the object at the hub. Only the site can overrule its admission";
 	if (!set->id)
 		return AT_SITE ". Only the site can decide changes that it holds for this reason";
 	if (!report_of(reply)->accepts_decisions)

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* admission_problem.c - reports a site that has webhooks, but cannot try the hub's changes. */
+/* admission_problem.c - why a site that has webhooks cannot try the hub's changes. */
 #include "shim/base/slice.h"
 #include "shim/base/thresholds.h"
 #include "shim/base/time_text.h"
 #include "sync/core/engine/key_report.h"
+#include "sync/core/engine/trial/admitted.h"
 #include "sync/core/engine/trial/webhooks.h"
 #include "sync/service/api_access.h"
 #include "sync/service/internal.h"
@@ -26,6 +27,14 @@ static bool has_webhooks(const struct sync_daemon *daemon, struct engine *engine
 	return ok && count;
 }
 
+bool api_access_lacks_control_plane(void *context)
+{
+	const struct sync_service *service =
+		service_of(((struct sync_site *)context)->config.context);
+
+	return service->access.has_credential && service->api.lacks_ca && !service->api.current.key;
+}
+
 void api_access_add_problem(struct sync_daemon *daemon, struct problems *problems)
 {
 	struct sync_service *service = service_of(daemon);
@@ -34,6 +43,7 @@ void api_access_add_problem(struct sync_daemon *daemon, struct problems *problem
 	const char *why;
 
 	if (!site || !site->site->is_ready || api_access_state(daemon, &why) != API_ABSENT ||
+	    admitted_awaits_control_plane(site->site->engine) ||
 	    !has_webhooks(daemon, site->site->engine))
 		return;
 	if (!service->access.has_credential ||

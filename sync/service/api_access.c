@@ -121,6 +121,7 @@ static const char *read_ca(struct api_reading *reading)
 	json_decref(api->ca);
 	api->ca = json_incref(ca);
 	json_decref(map);
+	api->lacks_ca = !exists;
 	if (json_string_length(api->ca))
 		return NULL;
 	return exists ? LACKS "the ConfigMap kube-system/kube-root-ca.crt is encrypted, has "
@@ -457,6 +458,7 @@ void api_access_extend_host(struct engine_host *host)
 		return;
 	host->api_state = host_api_state;
 	host->call_api = host_call_api;
+	host->lacks_control_plane = api_access_lacks_control_plane;
 }
 
 void api_access_stop(void *daemon)

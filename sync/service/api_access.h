@@ -44,6 +44,7 @@ struct api_access {
 	/* What the store contained at the revision `head`, which is 0 if it must be read again. */
 	int64_t head;
 	json_t *ca;
+	bool lacks_ca; /* Its ConfigMap does not exist. */
 	struct api_server server;
 	const char *no_server;	/* why the API server cannot be called, or NULL */
 	const char *no_request; /* why no request may be stored, or NULL */
@@ -62,6 +63,8 @@ void api_access_extend_host(struct engine_host *host);
 void api_access_stop(void *daemon);
 /* See engine_host.api_state. */
 enum api_state api_access_state(struct sync_daemon *daemon, const char **ret_why);
+/* See engine_host.lacks_control_plane. */
+bool api_access_lacks_control_plane(void *context);
 void api_access_add_problem(struct sync_daemon *daemon, struct problems *problems);
 /* Adds nothing at a hub or at a follower. */
 void api_access_put_status(struct sync_daemon *daemon, struct out *out);

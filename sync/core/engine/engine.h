@@ -109,6 +109,8 @@ struct engine_host {
 	 * the request, and is called only if the state is READY and no request is outstanding. */
 	enum api_state (*api_state)(void *context, const char **ret_why);
 	void (*call_api)(void *context, const struct api_request *request);
+	/* Whether this machine wants a credential, but has had no control plane.  NULL: no. */
+	bool (*lacks_control_plane)(void *context);
 	/* Whether the hub may add ephemeral containers to the Pods of a namespace.  NULL: no. */
 	bool (*allows_debugging)(void *context, struct bytes namespace);
 };

@@ -39,9 +39,11 @@ struct key_range { /* [key, end); an empty end: to the last key */
 enum entry_admission {
 	ADMISSION_NOT_REPORTED,
 	ADMISSION_PASSED,  /* All writes from the cloud have been effective at the site. */
-	ADMISSION_NEW,	   /* The site has never received the object. */
-	ADMISSION_CHANGED, /* It has not received a write from the cloud, or it holds one. */
-	ADMISSION_DENIED,  /* by a webhook whose failure policy is Ignore */
+	ADMISSION_NEW,	   /* The object has not been effective there. */
+	ADMISSION_CHANGED, /* Only an earlier version of it has. */
+	/* The same two, if a webhook with the failure policy Ignore has denied the change. */
+	ADMISSION_NEW_DENIED,
+	ADMISSION_CHANGE_DENIED,
 	ADMISSION_UNKNOWN, /* Values that a newer release adds are decoded as this one. */
 };
 

@@ -202,6 +202,9 @@ def replacement(case, webhook):
     """The new machine gets what the old one had, and tries the rest."""
     case.twin.apply(deployment("old", "forbidden"))
     case.site.apply(deployment("edited", "web"))
+    case.site.create("serviceaccounts", "robot")
+    case.site.create("secrets", "robot", {"annotations": {"kubernetes.io/service-account.name": "robot"}},
+                     type="kubernetes.io/service-account-token")
     for name in "old", "edited":
         expect_ready(case, name)
     add_webhook(case, webhook)
@@ -213,14 +216,19 @@ def replacement(case, webhook):
     case.cluster.lose_site()
     case.twin.apply(deployment("later", "forbidden"))
     case.twin.apply(deployment("web", "web"))
+    case.twin.kubectl("label serviceaccount robot a=b")
     case.cluster.replace_site()
+    case.twin.apply(deployment("meanwhile", "forbidden"))
+    eventually("the new machine holds that too", lambda: f"deployments/{case.name}/meanwhile" in reasons(case))
+    case.cluster.start_control_plane()
     case = Case(case.cluster, case.name, "site")
     expect_ready(case, "web")
-    for name in "denied", "edited", "later":
+    for name in "denied", "edited", "later", "meanwhile":
         expect_pending(case, f"deployments/{case.name}/{name}", DENIED.format(case.name))
     case.expect("only the admitted objects are there", lambda user: {
         found["metadata"]["name"] for found in user.list("deployments")}, {"old", "web"}, [case.site])
-    case.twin.kubectl("delete deployment denied later")
+    require("the account has kept its token", case.site.get("secrets", "robot"))
+    case.twin.kubectl("delete deployment denied later meanwhile")
     case.twin.apply(deployment("edited", "web", 2))
     expect_ready(case, "edited", 2)
 

@@ -139,8 +139,7 @@ class Cluster:
         self.hub.start()
         self.link.start(self.hub.server.sync_address)
         self.site.join(self.hub.server.ask("site", "add", "shop", "--address", self.link.address)["token"])
-        self.api_server.start(self.site.server.address)
-        self.start_controllers()
+        self.start_control_plane()
         eventually("the site is in sync", self.site.is_in_sync)
         self.twin_server.start(self.hub.server.address)
         self.site.await_credential()
@@ -154,14 +153,12 @@ class Cluster:
         destroy(self.site.server)
 
     def replace_site(self):
-        """Follows the manual: the control plane starts when the site is in sync."""
         self.site.join(self.hub.server.ask("site", "replace", "shop", "--address", self.link.address)["token"])
         eventually("the new machine is in sync", self.site.is_in_sync)
-        self.api_server.start(self.site.server.address)
-        self.start_controllers()
 
-    def start_controllers(self):
+    def start_control_plane(self):
         """Without leader election and with a long grace period, a busy machine causes no restarts or evictions."""
+        self.api_server.start(self.site.server.address)
         kubeconfig, kwok = f"--kubeconfig={self.api_server.directory}/pki/admin.conf", self.programs["KWOK_BIN"]
         flags = kubeconfig, "--leader-elect=false", "--secure-port=0", "--kube-api-qps=500", "--kube-api-burst=1000"
         manager = Program(self.machines, "controllers")

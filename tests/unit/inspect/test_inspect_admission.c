@@ -159,6 +159,30 @@ static void test_a_dependent_change_waits_for_the_trial(void **state)
 	conclude();
 }
 
+static void test_a_token_and_endpoints_wait_for_the_object_that_they_name(void **state)
+{
+	static const char *const account = "/registry/serviceaccounts/shop/robot";
+	static const char *const service = "/registry/services/specs/shop/db";
+	static const char *const endpoints = "/registry/services/endpoints/shop/legacy";
+
+	(void)state;
+	start_policy("'serviceaccounts','services'");
+	put_at(hub, account, "ServiceAccount", ",\"labels\":{\"a\":\"bad\"}", "");
+	put_at(hub, SECRET, "Secret",
+	       ",\"annotations\":{\"kubernetes.io/service-account.name\":\"robot\"}", "");
+	put_at(hub, service, "Service", ",\"labels\":{\"a\":\"bad\"}", "");
+	store(hub, "/registry/services/endpoints/shop/db", "'kind':'Endpoints','apiVersion':'v1'",
+	      "1", ",'namespace':'shop'", "'subsets':[]");
+	put_at(hub, endpoints, "Endpoints", "", "");
+	serve();
+	assert_null(rig_get(site, SECRET));
+	assert_non_null(rig_get(site, endpoints));
+	expect_held(4);
+	put_at(hub, account, "ServiceAccount", "", "");
+	put_at(hub, service, "Service", "", "");
+	conclude();
+}
+
 static void test_a_failure_is_pending_and_is_tried_again(void **state)
 {
 	static const char *const causes[] = {"port 1234 refuses", "port 987 refuses"};
@@ -597,6 +621,7 @@ int main(void)
 		cmocka_unit_test(test_a_write_of_the_site_does_not_apply_a_denied_change),
 		cmocka_unit_test(test_the_trial_follows_the_other_gates),
 		cmocka_unit_test(test_a_dependent_change_waits_for_the_trial),
+		cmocka_unit_test(test_a_token_and_endpoints_wait_for_the_object_that_they_name),
 		cmocka_unit_test(test_a_failure_is_pending_and_is_tried_again),
 		cmocka_unit_test(test_a_slow_webhook_does_not_stop_the_other_changes),
 		cmocka_unit_test(test_selectors_and_rules_decide_what_is_tried),

@@ -4,6 +4,24 @@
 
 #define IGNORE ",'failurePolicy':'Ignore'"
 
+#define APPS "/registry/deployments/shop/"
+
+static bool has_control_plane;
+
+static bool lacks_control_plane(void *context)
+{
+	(void)context;
+	return !has_control_plane;
+}
+
+static void put_app(struct rig_site *server, const char *key, const char *image)
+{
+	char spec[64];
+
+	snprintf(spec, sizeof(spec), "'spec':{'image':'%s'}", image);
+	store(server, key, "'kind':'Deployment','apiVersion':'apps/v1'", "1", "", spec);
+}
+
 static void destroy_machine(void)
 {
 	part();
@@ -23,6 +41,8 @@ static void lose_machine(void)
 static void replace_machine(void)
 {
 	site->config.reveal_keys = transfer == BY_MANY_COMMITS;
+	site->config.host.lacks_control_plane = lacks_control_plane;
+	has_control_plane = false;
 	api.state = API_ABSENT;
 	api.is_called = false;
 	policy.requests = 0;
@@ -34,6 +54,7 @@ static void replace_machine(void)
 
 static void start_control_plane(void)
 {
+	has_control_plane = true;
 	api.state = API_READY;
 	sweep();
 	sweep();
@@ -44,7 +65,7 @@ static void start_site(const char *more)
 	start_policy(NULL);
 	put_map(hub, MAPS "old", "", "bad");
 	serve();
-	put_webhook(hub, POLICY, "'configmaps','namespaces','nodes'", more);
+	put_webhook(hub, POLICY, "'configmaps','namespaces','deployments','services'", more);
 	serve();
 }
 
@@ -54,13 +75,13 @@ static void test_only_what_was_admitted_returns_without_a_trial(void **state)
 	for (int commits = BY_ONE_COMMIT; commits <= BY_MANY_COMMITS; commits++) {
 		start_site("");
 		put_map(site, MAPS "own", "", "bad");
-		put_map(site, MAPS "edited", "", "good");
-		put_map(site, MAPS "edited-later", "", "good");
+		put_app(site, APPS "edited", "good");
+		put_app(site, APPS "edited-later", "good");
 		put_map(hub, MAPS "denied", "", "bad");
 		serve();
-		put_map(hub, MAPS "edited", "", "bad");
+		put_app(hub, APPS "edited", "bad");
 		lose_machine();
-		put_map(hub, MAPS "edited-later", "", "bad");
+		put_app(hub, APPS "edited-later", "bad");
 		put_map(hub, MAPS "later", "", "bad");
 		put_map(hub, MAP, "", "good");
 		put(SECRET, "");
@@ -70,16 +91,19 @@ static void test_only_what_was_admitted_returns_without_a_trial(void **state)
 		assert_non_null(rig_get(site, MAPS "own"));
 		assert_non_null(rig_get(site, SECRET));
 		expect_reason("when the site's control plane runs");
+		put_map(hub, MAPS "meanwhile", "", "bad");
+		serve();
+		has_control_plane = true; /* It has no credential yet. */
 		put_map(hub, MAPS "later", LABEL, "bad");
 		serve();
 		part();
 		restart_site();
 		reconnect();
-		expect_held(5);
+		expect_held(6);
 		start_control_plane();
 		assert_non_null(rig_get(site, MAP));
 		expect_reason("no bad things");
-		expect_held(4);
+		expect_held(5);
 		end();
 	}
 }
@@ -169,22 +193,71 @@ static void test_a_changed_webhook_judges_and_a_new_one_waits(void **state)
 	end();
 }
 
-static void test_dependents_wait_for_their_owner_and_nodes_do_not_wait(void **state)
+static void test_dependents_wait_for_a_changed_workload(void **state)
+{
+	(void)state;
+	start_site("");
+	put_app(site, APPS "web", "good");
+	put_at(site, SECRET, "Secret", ",\"ownerReferences\":[{\"name\":\"web\",\"uid\":\"1\"}]",
+	       "");
+	lose_machine();
+	put_app(hub, APPS "web", "better");
+	replace_machine();
+	assert_null(rig_get(site, SECRET));
+	start_control_plane();
+	conclude();
+}
+
+static void test_other_objects_that_the_site_had_never_stay_away(void **state)
 {
 	(void)state;
 	start_site("");
 	put_map(site, MAP, "", "good");
-	put_at(site, SECRET, "Secret", ",\"ownerReferences\":[{\"name\":\"map\",\"uid\":\"1\"}]",
-	       "");
+	put_map(hub, MAPS "held", "", "good");
+	put_webhook(site, POLICY "-nodes", "'nodes'", "");
 	put_at(site, NODES "0", "Node", "", "");
+	serve();
+	put_map(hub, MAPS "held", "", "bad");
 	lose_machine();
 	put_map(hub, MAP, LABEL, "good");
 	put_at(hub, NODES "0", "Node", LABEL, "");
 	replace_machine();
-	assert_non_null(rig_get(site, NODES "0"));
-	assert_null(rig_get(site, SECRET));
-	start_control_plane();
 	conclude();
+}
+
+static void test_a_restored_site_keeps_its_verdicts_on_edits(void **state)
+{
+	char backup[sizeof(site->dir) + 8];
+
+	(void)state;
+	start_policy(NULL);
+	put_map(hub, MAPS "accepted", "", "good");
+	put_map(hub, MAPS "denied", "", "good");
+	put_webhook(hub, POLICY, "'configmaps'", IGNORE);
+	serve();
+	part();
+	snprintf(backup, sizeof(backup), "%s.backup", site->dir);
+	inspect_free(inspects[BERLIN]);
+	rig_stop(site);
+	rig_copy_folder(site->dir, backup);
+	rig_start(site);
+	begin_inspect(BERLIN);
+	reconnect();
+	put_map(site, MAPS "own", "", "good");
+	put_map(hub, MAPS "accepted", "", "better");
+	put_map(hub, MAPS "denied", "", "bad");
+	lose_machine();
+	rig_copy_folder(backup, site->dir);
+	rig_remove_folder(backup);
+	policy = (struct policy_server){.status = 201, .message = "skipped"};
+	rig_start(site);
+	begin_inspect(BERLIN);
+	reconnect();
+	sweep();
+	assert_int_equal(policy.requests, 0);
+	assert_true(shows(site, MAPS "accepted", "better"));
+	assert_true(shows(site, MAPS "denied", "good"));
+	end();
 }
 
 static void test_a_site_that_tries_nothing_is_replaced_without_trials(void **state)
@@ -225,7 +298,9 @@ int main(void)
 		cmocka_unit_test(test_a_denial_stays_while_its_webhook_may_be_skipped),
 		cmocka_unit_test(test_a_webhook_that_the_site_has_created_counts),
 		cmocka_unit_test(test_a_changed_webhook_judges_and_a_new_one_waits),
-		cmocka_unit_test(test_dependents_wait_for_their_owner_and_nodes_do_not_wait),
+		cmocka_unit_test(test_dependents_wait_for_a_changed_workload),
+		cmocka_unit_test(test_other_objects_that_the_site_had_never_stay_away),
+		cmocka_unit_test(test_a_restored_site_keeps_its_verdicts_on_edits),
 		cmocka_unit_test(test_a_site_that_tries_nothing_is_replaced_without_trials),
 		cmocka_unit_test(test_a_debugger_does_not_return_with_its_pod),
 	};

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "sync/core/engine/trial/admitted.h"
 
+#include "sync/core/engine/gate/dependent.h"
 #include "sync/core/engine/gate/ignore.h"
 #include "sync/core/engine/key_report.h"
 #include "sync/core/engine/recovery/recovery.h"
@@ -10,10 +11,12 @@
 #include <assert.h>
 #include <endian.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define RECORD "site-admitted"
 #define REPORT_BYTES_MAX (256 * KIB)
-#define FINGERPRINT_BYTES 8 /* of the key's digest; the last bit stands for ADMISSION_DENIED */
+#define FINGERPRINT_BYTES 8 /* a digest of the key, and then one byte with its admission */
+#define DIGEST_BYTES (FINGERPRINT_BYTES - 1)
 
 static uint64_t digest_of_report(struct bytes report)
 {
@@ -23,16 +26,9 @@ static uint64_t digest_of_report(struct bytes report)
 	return le64toh(digest) | 1;
 }
 
-static void make_fingerprint(struct bytes key, bool is_denied, uint8_t *ret_fingerprint)
-{
-	digest_of(&key, 1, FINGERPRINT_BYTES, ret_fingerprint);
-	ret_fingerprint[FINGERPRINT_BYTES - 1] &= 0xfe;
-	ret_fingerprint[FINGERPRINT_BYTES - 1] |= is_denied;
-}
-
 static int compare_fingerprints(const void *left, const void *right)
 {
-	return memcmp(left, right, FINGERPRINT_BYTES);
+	return memcmp(left, right, DIGEST_BYTES);
 }
 
 static enum err read_report(struct engine *engine, struct arena *arena, struct bytes *ret_report)
@@ -49,16 +45,35 @@ struct held_listing {
 	bool fits;
 };
 
+/* The view of a held creation is empty.  An unfit key has no view at all. */
+static enum entry_admission admission_of_hold(const struct webhooks *webhooks,
+					      const struct held_record *held)
+{
+	const bool is_denied = webhooks_denier_fails_open(webhooks, UINT64_MAX, held->why);
+	struct state view;
+	struct arena arena;
+	bool is_new;
+
+	arena_init(&arena, KEY_ARENA_BYTES);
+	is_new = held->cause != HELD_UNFIT && !held_record_view(held, &arena, &view) && !view.count;
+	arena_fini(&arena);
+	if (is_new)
+		return is_denied ? ADMISSION_NEW_DENIED : ADMISSION_NEW;
+	return is_denied ? ADMISSION_CHANGE_DENIED : ADMISSION_CHANGED;
+}
+
+/* A dependent change has had its trial. */
 static bool add_held(void *context, struct bytes key, struct bytes record)
 {
 	struct held_listing *listing = context;
 	uint8_t fingerprint[FINGERPRINT_BYTES];
 	struct held_record held;
 
-	if (!held_record_decode(record, &held) || ignore_is_reason(held.why))
+	if (!held_record_decode(record, &held) || ignore_is_reason(held.why) ||
+	    dependent_is_held(&held))
 		return true;
-	make_fingerprint(key, webhooks_denier_fails_open(listing->webhooks, UINT64_MAX, held.why),
-			 fingerprint);
+	digest_of(&key, 1, DIGEST_BYTES, fingerprint);
+	fingerprint[DIGEST_BYTES] = (uint8_t)admission_of_hold(listing->webhooks, &held);
 	listing->fits = ++listing->count <= ADMITTED_HELD_MAX &&
 			buffer_append(listing->report, bytes_of(fingerprint, sizeof(fingerprint)));
 	return listing->fits;
@@ -82,6 +97,14 @@ static enum err put_cloud_writes(const struct engine *engine, struct buffer *rep
 	return e;
 }
 
+bool admitted_awaits_control_plane(const struct engine *engine)
+{
+	const struct engine_host *host = &engine->config.host;
+
+	return engine->trials.is_reported && host->lacks_control_plane &&
+	       host->lacks_control_plane(host->context);
+}
+
 /* A site without a credential lets changes pass untried, and so must the machine after it. */
 static bool tries_changes(const struct engine *engine)
 {
@@ -90,7 +113,8 @@ static bool tries_changes(const struct engine *engine)
 
 	return json_array_size(engine->trials.webhooks.validating.webhooks) &&
 	       (engine->trials.has_pending || atomic_load(&engine->trials.has_untried) ||
-		host->api_state(host->context, &why) != API_ABSENT);
+		host->api_state(host->context, &why) != API_ABSENT ||
+		admitted_awaits_control_plane(engine));
 }
 
 /* The report stays empty unless the site tries changes. */
@@ -153,6 +177,9 @@ void admitted_read_hello(struct engine_peer *peer, const struct hello *hello)
 {
 	peer->admitted.digest = hello->admitted_digest;
 	peer->admitted.head = 0;
+	if (hello->admitted_digest)
+		peer->engine->trials.is_reported =
+			hello->admitted_digest != digest_of_report(BYTES_LITERAL(""));
 }
 
 /* --- the hub ---------------------------------------------------------------------------------- */
@@ -231,18 +258,23 @@ static bool has_unreceived_write(const struct site_report *report, const struct 
 	return false;
 }
 
-static bool is_listed(const struct site_report *report, struct bytes key, bool is_denied)
+static enum entry_admission find_held(const struct site_report *report, struct bytes key)
 {
-	uint8_t fingerprint[FINGERPRINT_BYTES];
+	uint8_t digest[DIGEST_BYTES];
+	const uint8_t *found;
 
-	make_fingerprint(key, is_denied, fingerprint);
-	return bsearch(fingerprint, report->held.data, report->held.size / FINGERPRINT_BYTES,
-		       FINGERPRINT_BYTES, compare_fingerprints);
+	digest_of(&key, 1, DIGEST_BYTES, digest);
+	found = bsearch(digest, report->held.data, report->held.size / FINGERPRINT_BYTES,
+			FINGERPRINT_BYTES, compare_fingerprints);
+	return found ? MIN(found[DIGEST_BYTES], ADMISSION_UNKNOWN) : ADMISSION_PASSED;
 }
 
+/* A denial does not count for a later version.  Under update-wins, each write is a birth. */
 static enum entry_admission admission_of(const struct site_report *report, struct bytes key,
 					 const struct state *state)
 {
+	const enum entry_admission held = find_held(report, key);
+	struct key_policy policy;
 	size_t new_births = 0;
 	bool is_changed = false;
 
@@ -253,11 +285,13 @@ static enum entry_admission admission_of(const struct site_report *report, struc
 		new_births += is_unreceived(report, &state->births[i].dot);
 		is_changed |= has_unreceived_write(report, &state->births[i]);
 	}
-	if (new_births == state->count)
+	if (!is_changed)
+		return held;
+	if (held == ADMISSION_NEW || held == ADMISSION_NEW_DENIED)
 		return ADMISSION_NEW;
-	if (is_changed || is_listed(report, key, false))
-		return ADMISSION_CHANGED;
-	return is_listed(report, key, true) ? ADMISSION_DENIED : ADMISSION_PASSED;
+	scope_policy(report->scope, key, &policy);
+	return new_births == state->count && !policy.policy.update_wins ? ADMISSION_NEW
+									: ADMISSION_CHANGED;
 }
 
 static enum err mark_entry(const struct site_report *report, struct entry *entry)

@@ -39,6 +39,9 @@ void admitted_receive(struct engine_peer *peer, struct bytes report);
 void admitted_tick(struct engine *engine);
 /* Whether a report may have to be sent or saved at a later tick. */
 bool admitted_is_busy(const struct engine *engine);
+/* Whether this is a new machine of a site that tries changes, and its control plane has yet to
+ * start.  The lack of a credential then lets nothing pass. */
+bool admitted_awaits_control_plane(const struct engine *engine);
 /* Sets the admission of the entries of a page. */
 enum err admitted_mark(struct engine *engine, struct entry *entries, size_t count);
 

@@ -6,6 +6,7 @@
 #include "sync/core/engine/recovery/recovery.h"
 #include "sync/core/engine/trial/spent_budget.h"
 #include "sync/core/engine/trial/trial_change.h"
+#include "sync/core/merge/behind.h"
 #include "sync/core/object/object_json.h"
 
 /* The reason of the condition DisruptionTarget, which an API server sets before it evicts a Pod. */
@@ -20,7 +21,7 @@ struct trial_circumstances {
 	bool may_bring_webhooks;
 	/* So may labels that bring its namespace into the scope of a webhook. */
 	bool may_bring_labels;
-	/* Of an object that the site lacks; see find_admission(). */
+	/* See find_admission(). */
 	enum entry_admission admission;
 };
 
@@ -98,6 +99,11 @@ static bool is_in_doubt(enum entry_admission admission)
 	return admission > ADMISSION_PASSED;
 }
 
+static bool is_denial(enum entry_admission admission)
+{
+	return admission == ADMISSION_NEW_DENIED || admission == ADMISSION_CHANGE_DENIED;
+}
+
 /* The webhooks of a returning object may not be effective yet, so the trial finds its coverage.  A
  * new Pod acts at once, so it waits for the webhooks that arrive with it.  Other kinds must not,
  * because those webhooks may need them in order to start. */
@@ -106,8 +112,8 @@ static const char *find_reason(const struct webhooks *webhooks, const struct tri
 			       struct state_authors authors)
 {
 	if (is_in_doubt(circumstances.admission))
-		return circumstances.admission == ADMISSION_DENIED ? TRIAL_MARK TRIAL_RETURNS_DENIED
-								   : TRIAL_MARK TRIAL_RETURNS;
+		return is_denial(circumstances.admission) ? TRIAL_MARK TRIAL_RETURNS_DENIED
+							  : TRIAL_MARK TRIAL_RETURNS;
 	if (circumstances.may_return)
 		return trial_change_adds_debugger(change) ? TRIAL_MARK TRIAL_UNTRIED : "";
 	if (circumstances.is_late && authors.has_eviction && trial_change_ends_pod(change))
@@ -151,12 +157,12 @@ static enum err check_object(const struct webhooks *webhooks, const struct readi
 }
 
 /* A new webhook must not overtake the untried objects that it needs, because it may block them.
- * A full resync merges those objects after it.  A webhook that the site has had does not wait. */
+ * A full resync merges those objects after it. */
 static const char *find_webhook_reason(const struct trials *trials, enum entry_admission admission)
 {
-	if (admission == ADMISSION_NEW)
+	if (is_in_doubt(admission))
 		return TRIAL_MARK TRIAL_RETURNS;
-	return !admission && atomic_load(&trials->has_untried) ? TRIAL_MARK TRIAL_UNTRIED : "";
+	return atomic_load(&trials->has_untried) ? TRIAL_MARK TRIAL_UNTRIED : "";
 }
 
 static bool may_need_trial(const struct webhooks *webhooks, const struct reading *reading,
@@ -214,31 +220,63 @@ static bool is_hubs_change(const struct merge *merge, const struct passing *pass
 		!recovery_is_due(merge->engine, merge->group));
 }
 
-/* Kubernetes would create such an object again, with another UID, before it can be tried. */
-static bool is_created_at_start(const struct rules_key *key)
+static bool runs_containers(struct bytes resource)
 {
-	return slice_is(key->resource, "minions") ||
-	       (slice_is(key->resource, "namespaces") &&
-		(slice_is(key->name, "default") || slice_is(key->name, "kube-system") ||
-		 slice_is(key->name, "kube-public") || slice_is(key->name, "kube-node-lease")));
+	static const char *const resources[] = {"pods",		"controllers", "replicasets",
+						"deployments",	"daemonsets",  "jobs",
+						"statefulsets", "cronjobs"};
+
+	for (size_t i = 0; i < sizeof(resources) / sizeof(*resources); i++)
+		if (slice_is(resource, resources[i]))
+			return true;
+	return false;
 }
 
-/* The hub's word counts only for an object that the site lacks.  After a repair, the site still has
- * the dependents of that object, which Kubernetes would delete if their owner stayed away. */
-static enum entry_admission find_admission(const struct merge *merge, const struct passing *passing,
-					   const struct held_record *former)
+/* The hub has no earlier version of an object, so holding a change would hide the whole object, and
+ * any controller might take it for deleted.  That is known to be harmless only for workloads. */
+static enum entry_admission admission_of_missing(const struct merge *merge, struct bytes key,
+						 enum entry_admission admission)
+{
+	return (admission == ADMISSION_CHANGED || admission == ADMISSION_CHANGE_DENIED) &&
+			       !runs_containers(
+				       scope_key(merge->engine->stamper->scope, key).resource)
+		       ? ADMISSION_PASSED
+		       : admission;
+}
+
+/* A later removal of a field leaves no write that the hub could find.  Its word therefore counts
+ * only if the site lacks a write that it has had, which means that it was restored. */
+static enum err admission_of_present(const struct merge *merge, const struct passing *passing,
+				     enum entry_admission *ret_admission)
 {
 	const enum entry_admission admission = passing->entry->admission;
-	struct rules_key key;
+	struct vector dots = {0};
+	enum err e =
+		admission == ADMISSION_PASSED ? state_add_dots(passing->merged, &dots) : ERR_OK;
 
-	if (passing->row->live || recovery_is_due(merge->engine, merge->group))
-		return ADMISSION_NOT_REPORTED;
-	if (former->why.size)
-		return trial_is_return(former->why) ? ADMISSION_CHANGED : ADMISSION_NOT_REPORTED;
-	if (!is_in_doubt(admission))
-		return admission;
-	key = scope_key(merge->engine->stamper->scope, passing->entry->key);
-	return is_created_at_start(&key) ? ADMISSION_PASSED : admission;
+	if (is_denial(admission) || !vector_covers(&merge->local, &dots))
+		*ret_admission = admission;
+	vector_fini(&dots);
+	return e;
+}
+
+/* After a repair, the site still has the dependents of a lost object, which Kubernetes would delete
+ * if their owner stayed away. */
+static enum err find_admission(const struct merge *merge, const struct passing *passing,
+			       const struct held_record *former,
+			       enum entry_admission *ret_admission)
+{
+	*ret_admission = ADMISSION_NOT_REPORTED;
+	if (recovery_is_due(merge->engine, merge->group))
+		return ERR_OK;
+	if (trial_is_return(former->why))
+		*ret_admission = ADMISSION_NEW;
+	else if (!former->why.size && passing->row->live)
+		return admission_of_present(merge, passing, ret_admission);
+	else if (!former->why.size)
+		*ret_admission =
+			admission_of_missing(merge, passing->entry->key, passing->entry->admission);
+	return ERR_OK;
 }
 
 /* Any entry can make a held change effective, but a dependent change has had its trial. */
@@ -250,15 +288,15 @@ enum err trial_check_merged(struct merge *merge, const struct passing *passing,
 	const struct reading reading = {engine->stamper, merge->apply, passing->entry->key,
 					passing->merged, passing->visible};
 	const bool was_held = former->why.size;
-	const struct trial_circumstances circumstances = {
+	struct trial_circumstances circumstances = {
 		/* A forced deletion on a connection overrules a pending eviction. */
 		.is_late = is_backlog || (was_held && passing->visible->present),
 		.may_return =
 			!was_held && (merge->session || recovery_is_due(engine, merge->group)),
 		.may_bring_webhooks = merge->session || merge->gating->has_webhooks,
 		.may_bring_labels = merge->session || merge->gating->has_namespaces,
-		.admission = find_admission(merge, passing, former),
 	};
+	enum err e;
 
 	/* An entry that repeats a held state changes nothing, although the evidence may be gone. */
 	if (trial_is_reason(former->why) && state_equal(passing->old, passing->merged)) {
@@ -267,7 +305,8 @@ enum err trial_check_merged(struct merge *merge, const struct passing *passing,
 	}
 	if (!is_hubs_change(merge, passing) && (!was_held || dependent_is_held(former)))
 		return ERR_OK;
-	return check(engine, &reading, passing->row, circumstances, ret_why);
+	e = find_admission(merge, passing, former, &circumstances.admission);
+	return e ? e : check(engine, &reading, passing->row, circumstances, ret_why);
 }
 
 /* A change that a trial holds is shown only after its verdict or an approval.  Without a record,

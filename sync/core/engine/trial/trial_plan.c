@@ -129,7 +129,8 @@ static bool may_debug(const struct trial_planning *planning)
 static enum err plan_without_api(const struct trial_planning *planning, enum api_state state,
 				 const char *cause, struct arena *arena, struct trial *trial)
 {
-	const bool returns = trial_is_return(planning->held.why);
+	const bool returns = trial_is_return(planning->held.why) ||
+			     admitted_awaits_control_plane(planning->engine);
 	const struct bytes parts[] = {
 		bytes_of_string(returns ? TRIAL_AWAITS_API : TRIAL_NO_CREDENTIAL),
 		bytes_of_string(cause)};

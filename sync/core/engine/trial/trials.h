@@ -36,6 +36,7 @@ struct trials {
 	struct webhooks webhooks;
 	atomic_bool has_untried; /* The writer sets it, and a search that finds none clears it. */
 	bool has_pending;
+	bool is_reported; /* The hub had a report of this site at the last hello (admitted.h). */
 	struct trial_queue untried;
 	struct trial_queue pending; /* the sweep that is under way */
 	struct trial_batch *batch;  /* or NULL */
