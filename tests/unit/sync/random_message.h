@@ -490,9 +490,9 @@ static inline bool same_hello(const struct hello *a, const struct hello *b)
 	       a->tells_gated == b->tells_gated && a->takes_segments == b->takes_segments &&
 	       a->shares_held == b->shares_held && a->held_digest == b->held_digest &&
 	       a->lost_edits_digest == b->lost_edits_digest && a->run == b->run &&
-	       a->admitted_digest == b->admitted_digest &&
-	       a->rolls_back == b->rolls_back && a->run_before == b->run_before &&
-	       a->supports_access == b->supports_access && a->proofs_from == b->proofs_from &&
+	       a->admitted_digest == b->admitted_digest && a->rolls_back == b->rolls_back &&
+	       a->run_before == b->run_before && a->supports_access == b->supports_access &&
+	       a->proofs_from == b->proofs_from &&
 	       bytes_equal(a->hub_addresses, b->hub_addresses) &&
 	       a->merges_nodes == b->merges_nodes && a->written_behind == b->written_behind &&
 	       a->has_local_rules == b->has_local_rules;
