@@ -181,7 +181,7 @@ struct engine_peer {
 	unsigned resync_timeouts; /* Each doubles the wait for the first answer (ask.c). */
 	int64_t opening_ms;	  /* horizon.c has it under way */
 	int64_t proofs_from, backlog_end; /* proofs.h: from its hello, and the head at that time */
-	struct { /* site_rules.h */
+	struct {			  /* site_rules.h */
 		struct buffer text;
 		bool is_due, is_saving;
 	} local_rules;
