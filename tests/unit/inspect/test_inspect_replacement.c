@@ -204,7 +204,26 @@ static void test_dependents_wait_for_a_changed_workload(void **state)
 	put_app(hub, APPS "web", "better");
 	replace_machine();
 	assert_null(rig_get(site, SECRET));
-	start_control_plane();
+	api.state = API_READY;
+	for (unsigned i = 0; i < 60; i++) {
+		rig.now_ms += 1000;
+		engine_tick(site->engine);
+		do
+			assert_int_equal(!rig_get(site, APPS "web"), !rig_get(site, SECRET));
+		while (rig_step(&rig) || answer_request());
+	}
+	assert_non_null(rig_get(site, SECRET));
+	conclude();
+}
+
+static void test_a_workload_with_an_owner_never_stays_away(void **state)
+{
+	(void)state;
+	start_policy("'pods'");
+	put_pod(site, "1", OWNER("set"), CONTAINER, "");
+	lose_machine();
+	put_pod(hub, "1", OWNER("set") LABEL, CONTAINER, "");
+	replace_machine();
 	conclude();
 }
 
@@ -299,6 +318,7 @@ int main(void)
 		cmocka_unit_test(test_a_webhook_that_the_site_has_created_counts),
 		cmocka_unit_test(test_a_changed_webhook_judges_and_a_new_one_waits),
 		cmocka_unit_test(test_dependents_wait_for_a_changed_workload),
+		cmocka_unit_test(test_a_workload_with_an_owner_never_stays_away),
 		cmocka_unit_test(test_other_objects_that_the_site_had_never_stay_away),
 		cmocka_unit_test(test_a_restored_site_keeps_its_verdicts_on_edits),
 		cmocka_unit_test(test_a_site_that_tries_nothing_is_replaced_without_trials),

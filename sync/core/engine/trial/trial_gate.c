@@ -63,6 +63,19 @@ static struct state_authors find_authors(const struct reading *reading)
 	return authors;
 }
 
+enum err trial_check_return(struct open_key *open, bool *ret_is)
+{
+	struct state_authors authors = {0};
+	enum err e = open->row.live ? ERR_OK : key_read_state(open, NULL);
+
+	for (size_t i = 0; !e && !open->row.live && i < open->state.count; i++)
+		for (size_t j = 0; j < open->state.births[i].count; j++)
+			note_authors(open->stamper->scope, &open->state.births[i].cells[j],
+				     &authors);
+	*ret_is = authors.has_site;
+	return e;
+}
+
 static enum err read_namespace(const struct reading *reading, const struct rules_key *key,
 			       struct arena *arena, struct bytes *ret_value)
 {
@@ -233,15 +246,25 @@ static bool runs_containers(struct bytes resource)
 }
 
 /* The hub has no earlier version of an object, so holding a change would hide the whole object, and
- * any controller might take it for deleted.  That is known to be harmless only for workloads. */
-static enum entry_admission admission_of_missing(const struct merge *merge, struct bytes key,
-						 enum entry_admission admission)
+ * any controller might take it for deleted.  That is known to be harmless only for a workload that
+ * no owner would create again. */
+static enum err admission_of_missing(struct merge *merge, const struct passing *passing,
+				     enum entry_admission *ret_admission)
 {
-	return (admission == ADMISSION_CHANGED || admission == ADMISSION_CHANGE_DENIED) &&
-			       !runs_containers(
-				       scope_key(merge->engine->stamper->scope, key).resource)
-		       ? ADMISSION_PASSED
-		       : admission;
+	const enum entry_admission admission = passing->entry->admission;
+	const struct rules_key key = scope_key(merge->engine->stamper->scope, passing->entry->key);
+	struct lifecycle workload = {0};
+	enum err e = ERR_OK;
+
+	if (admission != ADMISSION_CHANGED && admission != ADMISSION_CHANGE_DENIED) {
+		*ret_admission = admission;
+	} else if (!runs_containers(key.resource)) {
+		*ret_admission = ADMISSION_PASSED;
+	} else {
+		e = lifecycle_read(passing->visible->value, &merge->arena, &workload);
+		*ret_admission = workload.owner_count ? ADMISSION_NOT_REPORTED : admission;
+	}
+	return e;
 }
 
 /* A later removal of a field leaves no write that the hub could find.  Its word therefore counts
@@ -262,7 +285,7 @@ static enum err admission_of_present(const struct merge *merge, const struct pas
 
 /* After a repair, the site still has the dependents of a lost object, which Kubernetes would delete
  * if their owner stayed away. */
-static enum err find_admission(const struct merge *merge, const struct passing *passing,
+static enum err find_admission(struct merge *merge, const struct passing *passing,
 			       const struct held_record *former,
 			       enum entry_admission *ret_admission)
 {
@@ -271,11 +294,9 @@ static enum err find_admission(const struct merge *merge, const struct passing *
 		return ERR_OK;
 	if (trial_is_return(former->why))
 		*ret_admission = ADMISSION_NEW;
-	else if (!former->why.size && passing->row->live)
-		return admission_of_present(merge, passing, ret_admission);
 	else if (!former->why.size)
-		*ret_admission =
-			admission_of_missing(merge, passing->entry->key, passing->entry->admission);
+		return passing->row->live ? admission_of_present(merge, passing, ret_admission)
+					  : admission_of_missing(merge, passing, ret_admission);
 	return ERR_OK;
 }
 

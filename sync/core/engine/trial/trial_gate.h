@@ -17,5 +17,7 @@ enum err trial_check_merged(struct merge *merge, const struct passing *passing,
 enum err trial_check_shown(struct engine *engine, const struct open_key *open,
 			   const struct visible *visible, const struct held_record *record,
 			   struct bytes *ret_why);
+/* Whether clients lack the object, although a site has written a part of it. */
+enum err trial_check_return(struct open_key *open, bool *ret_is);
 
 #endif

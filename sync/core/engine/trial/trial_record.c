@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* trial_record.c - applies the verdict of a trial to the held change. */
+#include "sync/core/engine/gate/dependent.h"
 #include "sync/core/engine/gate/gate.h"
 #include "sync/core/engine/trial/trial.h"
+#include "sync/core/engine/trial/trial_gate.h"
 #include "sync/core/engine/trial/trial_hold.h"
 
 #define WHY_UNREADABLE BYTES_LITERAL("the local apiserver cannot read the object")
@@ -39,16 +41,34 @@ static enum err replace_reason(struct job *job, struct open_key *open, struct he
 	return held_record_put(open->stamper, open->apply, open->key, held);
 }
 
+/* A controller would create the dependents of a returning object again if it saw the object first.
+ * As a dependent change, the object is applied in one commit with them (release.h). */
+static enum err join_dependents(struct job *job, struct open_key *open, struct held_record *held)
+{
+	const struct bytes parts[] = {BYTES_LITERAL(DEPENDENT_MARK),
+				      held->prerequisites.size
+					      ? slice_until(held->prerequisites, '\0')
+					      : BYTES_LITERAL("the objects that it owns")};
+
+	if (!slice_join(&job->arena, parts, 2, &held->why))
+		return fault(ERR_NOMEM, "a reason");
+	return held_record_put(open->stamper, open->apply, open->key, held);
+}
+
 enum err trial_record(struct job *job, struct open_key *open, const struct trial *trial,
 		      struct bytes *ret_notice)
 {
 	struct held_record held;
+	bool returns;
 	enum err e = held_record_get(open->stamper, open->apply, open->key, &held);
 
 	if (e || !trial_is_reason(held.why))
 		return e;
 	if (trial->verdict != TRIAL_PASSED)
 		return replace_reason(job, open, &held, trial->why, ret_notice);
+	e = trial_check_return(open, &returns);
+	if (e || returns)
+		return e ? e : join_dependents(job, open, &held);
 	e = show_reviewed(job->engine, open);
 	if (e == ERR_MALFORMED) { /* The record may have a more exact reason by now. */
 		e = held_record_get(open->stamper, open->apply, open->key, &held);
