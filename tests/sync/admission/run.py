@@ -271,11 +271,15 @@ class Fleet(Program):
 
 
 def placement(case, webhook):
-    """The policy must not see kedge's receipt, and a denied object of no Placement must not hold this one."""
+    """The policy must not see kedge's receipt, and held objects of no Placement must not hold this one."""
     other = Case(case.cluster, "default", "site")
     add_webhook(other, webhook, namespaceSelector={})
     other.twin.apply(deployment("other", "forbidden"))
     expect_pending(other, "deployments/default/other", DENIED.format("default"))
+    other.twin.create("configmaps", "owned", {"ownerReferences": [{
+        "apiVersion": "apps/v1", "kind": "Deployment", "name": "other",
+        "uid": other.twin.get("deployments", "other")["metadata"]["uid"]}]})
+    expect_pending(other, "configmaps/default/owned", "depends on")
     fleet = Fleet(case.cluster.machines, "fleet")
     fleet.start(case.twin.server)
     fleet.apply(case.name, manifest("Namespace", "v1", case.name), deployment("web", "web"),
@@ -288,7 +292,7 @@ def placement(case, webhook):
     fleet.apply(case.name, deployment("web", "web:2", 2))
     expect_ready(case, "web", 2)
     fleet.expect(case.name, '"phase": "Complete"')
-    other.twin.kubectl("delete deployment other")
+    other.twin.kubectl("delete configmap/owned deployment/other")
     other.site.delete(VALIDATING, other.name)
     require("no receipt was tried", not webhook.tried("kedge-system"))
 
