@@ -2,13 +2,16 @@
 /* admitted.h - lets a replaced or restored site tell what it had admitted from what it had not.
  *
  * Such a site gets the whole twin in one full resync.  It must not try what it had before, because
- * its webhooks need those objects in order to start.  It must try the rest.  A site with validating
- * webhooks therefore reports to its hub:
+ * its webhooks need those objects in order to start.  It should try the rest.  A site with
+ * validating webhooks therefore reports to its hub:
  *
  *   the part of its vector that clouds have written | a sorted fingerprint for each held key
  *
  * The hub keeps the newest report in the record `site-admitted`, and marks the entries of its pages
  * accordingly (enum entry_admission).  An outdated report causes more trials, never fewer.
+ *
+ * Invariant: each cloud write in a report's vector has been effective at the site, unless its key
+ * has a fingerprint, is ignored, or waits only as a dependent change.
  *
  * Threads: the engine's.  Errors: those of the store; a fault ends the engine. */
 #ifndef SYNC_CORE_ENGINE_TRIAL_ADMITTED_H

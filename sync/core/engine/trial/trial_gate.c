@@ -267,8 +267,8 @@ static enum err admission_of_missing(struct merge *merge, const struct passing *
 	return e;
 }
 
-/* A later removal of a field leaves no write that the hub could find.  Its word therefore counts
- * only if the site lacks a write that it has had, which means that it was restored. */
+/* The hub cannot see that a field was removed since the report, so ADMISSION_PASSED may be wrong.
+ * It counts only at a restored site, which lacks a write that the report includes. */
 static enum err admission_of_present(const struct merge *merge, const struct passing *passing,
 				     enum entry_admission *ret_admission)
 {
